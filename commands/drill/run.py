@@ -1,4 +1,4 @@
-"""Implementation of the `govcloud drill` commands: show, plan, run, approve, vouch, resume, heal, history."""
+"""Implementation of the `govcloud drill` commands: show, plan, run, vouch, resume, heal, history."""
 
 from __future__ import annotations
 
@@ -119,16 +119,6 @@ def run_drill(console: Console, path: Path, name: str, options: DrillOptions) ->
         remove_overdue_tests(path, load_cloud(path), console.note)
     with start_run(plan_drill(path, name, options, find_lab, console.note), options, console.note) as open_run:
         return _execute_run(console, open_run)
-
-
-def write_approval(console: Console, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
-    """Sign a plan that may lose data, as the approver (someone other than the operator); write the approval file."""
-    from dr_drills.drills.run_approvals import approve_plan
-
-    file, made = approve_plan(path, plan, who, key, to, console.note)
-    console.print_document({"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement})
-    console.say(Text(f"approval: {file}", f"批准文件：{file}"))
-    return 0
 
 
 def write_attestation(console: Console, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:

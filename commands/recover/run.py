@@ -2,80 +2,51 @@
 
 from __future__ import annotations
 
-import shlex
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from commands.drill.live import DrillProgressPrinter
-from commands.drill.run import VERDICT_ERRORS, create_progress_printer, report_run
-from commands.drill.tables import planned_steps_table
 from commands.injector import find_lab
 from commands.recover import output
-from commands.terminal import create_terminal
+from commands.recover.diagnosis import CloudDiagnosis, get_plans_folder, inspect_cloud
+from commands.recover.execution import (
+    RecoverOptions,
+    RecoverResult,
+    confirm_plan,
+    execute_run,
+    require_confirmation,
+    say_lines,
+)
+from commands.recover.plan import MAX_WIDTH, TO_TYPE, WRONG, build_section, describe_signing, format_command
 from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, WrongUsage
 from govcloud.text import Text
-from topology.planning.cluster_state import Tristate, tristate_all
-from topology.planning.recovery import apply_client_probes, diagnose_service
+from topology.planning.recovery import diagnose_service
+from topology.planning.steps import PlanKind
 
 if TYPE_CHECKING:
-    from dr_drills.drills.active_run import ActiveRun
-    from dr_drills.drills.planning import DrillOptions, PlannedDrill
-    from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.drills.planning import PlannedDrill
     from dr_drills.repair.observe import CloudInspector
-    from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
+    from dr_drills.repair.state import Repair, RepairFinding
+
+__all__ = ["RecoverOptions", "recover", "switchover"]
 
 WATCH_S, POLL_S = 5.0, 2.0
 MAX_PLANS = 5
 """Maximum number of recovery plans that one `govcloud recover` runs. No recovery needs more."""
-
-
-@dataclass(frozen=True)
-class RecoverOptions:
-    """The options of `recover` and `switchover`: `to` is the new primary's site; `drill_options` holds approvals."""
-
-    drill_options: DrillOptions
-    to: str = ""
-    plan_only: bool = False
-    watch: bool = False
-    yes: bool = False
-
-
-@dataclass
-class RecoverResult:
-    """The JSON result of one `recover` or `switchover` command."""
-
-    services: Mapping[str, Any] = field(default_factory=dict)
-    way_out: Mapping[str, Any] | None = None
-    runs: list[Mapping[str, Any]] = field(default_factory=list)
-    findings: list[Mapping[str, Any]] = field(default_factory=list)
-    remaining: list[Mapping[str, Any]] = field(default_factory=list)
-    warnings: list[Mapping[str, Any]] = field(default_factory=list)
-    repairs: list[Mapping[str, Any]] = field(default_factory=list)
-    clients: Mapping[str, Any] = field(default_factory=dict)
-
-    def emit(self, console: Console, code: int) -> int:
-        console.print_document({"ok": not code, "exit_code": code, **vars(self)})
-        return code
-
-
-@dataclass(frozen=True)
-class CloudDiagnosis:
-    """The result of inspecting the cloud once: the recovery plan needed, failed components and the client impact."""
-
-    assessment: RecoveryAssessment
-    findings: tuple[RepairFinding, ...]
-    clients: tuple[ClientImpact, ...]
-    warnings: tuple[RepairFinding, ...]
-
-    @property
-    def is_healthy(self) -> bool:
-        return self.assessment.is_healthy and not self.findings
+SIGNING_ERRORS = frozenset(
+    {"approval-required", "approval-rejected", "approver-not-authorized", "attestation-rejected", "plan-stale"}
+)
+"""The refusals after which the present plan must be signed."""
+SEE_ABOVE = Text(f'see "{TO_TYPE.en}" above', f"见上方“{TO_TYPE.zh}”")
+TO_RUN = Text("to do this, run:", "如需执行上述操作：")
+TO_REJOIN = Text("when the other sites are to rejoin, run:", "需要让其他中心重新加入时，请执行：")
+RUN_REPAIRS = Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)")
+RUN_ALL = Text("Run these repairs, and then the plan? (yes/no)", "执行这些修复，随后执行该方案？(yes/no)")
 
 
 def recover(console: Console, path: Path, options: RecoverOptions) -> int:
@@ -84,6 +55,7 @@ def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     from dr_drills.drills.target_names import require_known_site
     from dr_drills.repair.observe import CloudInspector
 
+    console.max_width = MAX_WIDTH
     if options.watch and console.as_json:
         raise WrongUsage(
             Text("--watch cannot be combined with --json", "--watch 与 --json 不能同时使用"), code="options-conflict"
@@ -108,10 +80,12 @@ class RecoverCommand:
 
         self._console, self._path, self._options, self._inspector = console, path, options, inspector
         self._progress = RecoveryProgress(time.monotonic())
-        self._confirmed: set[Repair | None] = set()
+        self._confirmed: set[Repair] = set()
+        self._rejoin: PlanKind | None = None
+        self._awaited: set[tuple[str, str]] = set()
         self._plans: list[PlannedDrill] = []
         self._plan_code = 0
-        self._shown: CloudDiagnosis | None = None
+        self._shown: list[Text] = []
         self.result = RecoverResult()
 
     def stop_drills(self) -> bool:
@@ -134,7 +108,7 @@ class RecoverCommand:
         if options.plan_only or options.watch:
             return False
         if not options.yes:
-            _require_confirmation(console, Text("Stop the drill? (yes/no)", "中止该演练？(yes/no)"))
+            require_confirmation(console, Text("Stop the drill? (yes/no)", "中止该演练？(yes/no)"))
         stop_running_drills(self._inspector.opened, console.note)
         return True
 
@@ -154,7 +128,7 @@ class RecoverCommand:
         self._close_interrupted_drills()
         if run_name := find_interrupted_recovery(connection):
             console.note(Text(f"resuming {run_name}, which was interrupted", f"继续执行尚未结束的 {run_name}"))
-            _execute_run(
+            execute_run(
                 console,
                 resume_run(
                     self._path, run_name, self._options.drill_options, find_lab, console.note, for_recovery=True
@@ -177,37 +151,39 @@ class RecoverCommand:
             self.result.repairs = [
                 {**finding.repair.document(), "ok": None} for finding in diagnosis.findings if finding.repair
             ]
-            output.show_repairs(self._console, diagnosis.findings)
-            output.show_plan(self._console, diagnosis.assessment)
+            say_lines(
+                self._console, output.describe_actions(diagnosis.findings, diagnosis.assessment, diagnosis.rejoin)
+            )
+            self._show_commands(diagnosis, self._prepare_next_commands(diagnosis))
             return 0 if diagnosis.is_healthy else AnswerNo.exit_code
         while not diagnosis.is_healthy and self._run_next_action(diagnosis):
             diagnosis = self._diagnose()
         self._show(diagnosis)
         if diagnosis.is_healthy:
             return 0
-        if (
-            all(finding.is_symptom or finding.id == "service-not-ready" for finding in diagnosis.findings)
-            or self._plan_code
-        ):
-            for name in (name for name, service in diagnosis.assessment.diagnoses.items() if not service.leader):
-                line = f"govcloud restore {self._path} --service {name} --rebuild"
-                self._console.note(
-                    Text(
-                        f"if no replica of {name} has intact data, run: {line}",
-                        f"若 {name} 的所有副本均已损坏，请执行：{line}",
-                    )
-                )
+        is_unexplained = all(finding.is_symptom or finding.id == "service-not-ready" for finding in diagnosis.findings)
+        more = (
+            [*output.describe_rebuilds(diagnosis.assessment, self._path)] if is_unexplained or self._plan_code else []
+        )
+        if self._is_rejoin_deferred(diagnosis):
+            more += [TO_REJOIN, format_command("govcloud", "recover", self._path)]
+        self._show_commands(diagnosis, more)
         return (self._plan_code if diagnosis.assessment.planned else 0) or AnswerNo.exit_code
 
     def _run_next_action(self, diagnosis: CloudDiagnosis) -> bool:
         """Take the next recovery action: run repairs, run a recovery plan, or wait. Return False if none can help."""
         now, planned, progress = time.monotonic(), diagnosis.assessment.planned, self._progress
+        is_deferred = self._is_rejoin_deferred(diagnosis)
+        if is_deferred and (not planned or diagnosis.is_rejoin_planned):
+            return False
         # A repair could change the plan that a second person has signed.
         is_signed = planned is not None and bool(
             self._options.drill_options.approval or self._options.drill_options.plan
         )
-        if (due := progress.select_due(diagnosis.findings, now)) and not (is_signed and not self._plans):
-            self._repair(due)
+        if (due := progress.select_due(diagnosis.findings, now)) and not (
+            is_deferred or (is_signed and not self._plans)
+        ):
+            self._repair(due, diagnosis.rejoin)
             return True
         # The server with the newest writes may be booting or replaying WAL, and then nothing needs to be lost.
         may_return = (
@@ -222,18 +198,38 @@ class RecoverCommand:
         if not planned and not progress.should_wait(diagnosis.findings, now):
             return False
         if diagnosis.findings:
-            self._console.note(output.describe_wait(diagnosis.findings))
+            self._note_wait(diagnosis.findings)
         time.sleep(POLL_S)
         return True
 
-    def _repair(self, due: Sequence[RepairFinding]) -> None:
+    def _is_rejoin_deferred(self, diagnosis: CloudDiagnosis) -> bool:
+        """Return whether the next step would undo this command's own takeover, which needs a separate decision."""
+        from dr_drills.drills.resolution import TAKEOVER_PLANS
+
+        has_taken_over = any(one.resolved.courses[0].kind in TAKEOVER_PLANS for one in self._plans)
+        return has_taken_over and bool(diagnosis.rejoin or diagnosis.is_rejoin_planned)
+
+    def _note_wait(self, findings: Sequence[RepairFinding]) -> None:
+        """Say what is awaited, once for each kind of problem."""
+        awaited = output.find_awaited(findings)
+        if (kind := (awaited.id, awaited.rule)) not in self._awaited:
+            self._awaited.add(kind)
+            self._console.note(output.describe_wait(findings))
+
+    def _repair(self, due: Sequence[RepairFinding], rejoin: PlanKind | None) -> None:
+        """Confirm and run repairs. Confirming a `rejoin` plan covers that plan and all that must be started for it."""
         from dr_drills.repair.execute import lock_for_repairs, run_repairs
 
         console, inspector = self._console, self._inspector
         repairs = {finding.repair for finding in due if finding.repair}
-        output.show_repairs(console, due)
-        if not self._options.yes and not repairs <= self._confirmed:
-            _require_confirmation(console, Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)"))
+        unconfirmed = [one for one in repairs - self._confirmed if not (self._rejoin and one.is_start)]
+        if unconfirmed:
+            say_lines(console, output.describe_actions(due, rejoin=rejoin))
+            if not self._options.yes:
+                require_confirmation(console, RUN_ALL if rejoin else RUN_REPAIRS)
+            self._rejoin = rejoin
+        else:
+            say_lines(console, output.list_repairs(due))
         self._confirmed |= repairs
         results = []
         with lock_for_repairs(inspector.opened.state_directory, console.note):
@@ -252,44 +248,37 @@ class RecoverCommand:
 
         console, options = self._console, self._options
         self._show(diagnosis)
-        output.show_plan(console, diagnosis.assessment)
-        _confirm_plan(console, planned, options)
+        say_lines(console, output.describe_actions((), diagnosis.assessment))
+        if planned.resolved.courses[0].kind is not self._rejoin or planned.needs_second_person:
+            confirm_plan(console, planned, options)
+        self._rejoin = None
         self._plans.append(planned)
-        # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
-        self._plan_code = _execute_run(console, start_run(planned, options.drill_options, console.note), self.result)
+        try:
+            # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
+            run = start_run(planned, options.drill_options, console.note)
+            self._plan_code = execute_run(console, run, self.result)
+        except GateRefused as error:
+            if error.code in SIGNING_ERRORS:
+                commands = self._prepare_next_commands(diagnosis)
+                self._show_commands(diagnosis, commands)
+                # With --json, the error is all that is printed.
+                listed = Text("\n".join(one.en for one in commands), "\n".join(one.zh for one in commands))
+                error.fix = listed if console.as_json else SEE_ABOVE
+            raise
         self._progress.record_plan(time.monotonic())
         # The digest given with --plan identifies only the first recovery plan; later plans are not checked.
         self._options = replace(options, drill_options=replace(options.drill_options, plan=""))
 
     def _diagnose(self) -> CloudDiagnosis:
-        from dr_drills.drills.recovery import plan_recovery
-        from dr_drills.repair.diagnosis import diagnose_cloud, list_warnings
-        from dr_drills.repair.guards import is_plan_needed
-
-        state, path = self._inspector.observe(), shlex.quote(str(self._path))
-        findings = tuple(
-            replace(finding, command=finding.command.replace("TOPOLOGY", path)) for finding in diagnose_cloud(state)
-        )
-        assessment = plan_recovery(
-            self._inspector.opened, state.worlds, self._options.to, partial(is_plan_needed, state)
-        )
-        served = {client.service: client.served for client in state.clients}
-        diagnoses = {
-            name: apply_client_probes(one, served.get(name, Tristate.UNKNOWN), tristate_all(served.values()))
-            for name, one in assessment.diagnoses.items()
-        }
-        assessment = replace(assessment, diagnoses=diagnoses)
-        self._progress.record_observation(state, findings, time.monotonic())
-        result = self.result
-        result.services, result.way_out = (
-            output.describe_services(assessment, state.clients),
-            output.describe_recovery_plan(assessment),
-        )
-        result.remaining = [finding.document() for finding in findings]
-        result.clients = {client.service: client.document() for client in state.clients}
-        warnings = list_warnings(state)
-        result.warnings = [warning.document() for warning in warnings]
-        return CloudDiagnosis(assessment, findings, state.clients, warnings)
+        diagnosis = inspect_cloud(self._inspector, self._path, self._options.to, self._options.drill_options)
+        result, clients = self.result, diagnosis.state.clients
+        self._progress.record_observation(diagnosis.state, diagnosis.findings, time.monotonic())
+        result.services = output.describe_services(diagnosis.assessment, clients)
+        result.way_out = output.describe_recovery_plan(diagnosis.assessment)
+        result.remaining = [finding.document() for finding in diagnosis.findings]
+        result.clients = {client.service: client.document() for client in clients}
+        result.warnings = [warning.document() for warning in diagnosis.warnings]
+        return diagnosis
 
     def _wait_for_failure(self) -> CloudDiagnosis:
         """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
@@ -307,14 +296,36 @@ class RecoverCommand:
             situations = [service.situation for service in diagnosis.assessment.diagnoses.values()]
             if (now := (situations, {(finding.id, finding.where) for finding in diagnosis.findings})) != before:
                 self._show(diagnosis)
+                self._show_commands(diagnosis)
             before = now
             time.sleep(WATCH_S)
 
     def _show(self, diagnosis: CloudDiagnosis) -> None:
-        if diagnosis is not self._shown:
-            output.show_diagnosis(self._console, diagnosis.assessment, diagnosis.findings, diagnosis.clients)
-            output.show_warnings(self._console, diagnosis.warnings)
-        self._shown = diagnosis
+        """Print what is wrong, unless that is what was printed last."""
+        lines = list(output.describe_diagnosis(diagnosis.assessment, diagnosis.findings, diagnosis.state.clients))
+        lines += output.describe_warnings(diagnosis.warnings)
+        if lines != self._shown:
+            say_lines(self._console, lines if diagnosis.is_healthy else build_section(WRONG, lines))
+        self._shown = lines
+
+    def _show_commands(self, diagnosis: CloudDiagnosis, more: Iterable[Text] = ()) -> None:
+        lines = output.describe_commands(diagnosis.assessment, diagnosis.findings, self._path)
+        say_lines(self._console, build_section(TO_TYPE, (*lines, *more)))
+
+    def _prepare_next_commands(self, diagnosis: CloudDiagnosis) -> list[Text]:
+        """Return the commands that run the repairs or the plan. If that needs an approver, write its plan file."""
+        from dr_drills.evidence.approvals.plan_file import save_plan_file
+
+        assessment, options = diagnosis.assessment, self._options
+        chosen = ("--to", options.to) if options.to else ()
+        if not (assessment.planned and assessment.planned.needs_second_person):
+            has_work = assessment.planned or any(finding.repair for finding in diagnosis.findings)
+            return [TO_RUN, format_command("govcloud", "recover", self._path, *chosen)] if has_work else []
+        folder, sites = get_plans_folder(self._inspector), diagnosis.list_unconfirmed_sites()
+        file = save_plan_file(folder, assessment.planned.content, is_confirmed=assessment.loss is not None)
+        self.result.way_out = {**(self.result.way_out or {}), "plan_file": str(file)}
+        words = (*chosen, "--yes") if options.yes else chosen
+        return list(describe_signing(self._path, file, assessment.approvers, sites, words))
 
 
 def switchover(console: Console, path: Path, options: RecoverOptions, service: str = "") -> int:
@@ -324,14 +335,15 @@ def switchover(console: Console, path: Path, options: RecoverOptions, service: s
     from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
     from dr_drills.repair.client_probes import probe_clients
 
+    console.max_width = MAX_WIDTH
     connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
     planned = plan_switchover(connection, options.to, service=service)
     result.way_out = output.describe_plan(planned)
-    console.print_table(planned_steps_table(planned.steps))
+    say_lines(console, output.describe_actions((), RecoveryAssessment({}, planned)))
     if options.plan_only:
         return result.emit(console, 0)
-    _confirm_plan(console, planned, options)
-    code = _execute_run(console, start_run(planned, options.drill_options, console.note), result)
+    confirm_plan(console, planned, options)
+    code = execute_run(console, start_run(planned, options.drill_options, console.note), result)
     assessment = RecoveryAssessment(
         {name: diagnose_service(state) for name, state in observe_stable_states(connection).items()}
     )
@@ -340,29 +352,3 @@ def switchover(console: Console, path: Path, options: RecoverOptions, service: s
     result.clients = {client.service: client.document() for client in clients}
     moved = all(assessment.diagnoses[name].leader == to for name in planned.resolved.services)
     return result.emit(console, 0 if moved else code or AnswerNo.exit_code)
-
-
-def _confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptions) -> None:
-    """Ask the operator to confirm a plan, unless --yes was given.
-
-    Do not ask if the plan needs a second person's approval and none was given: starting the plan then fails with a
-    message that explains how to get the approval.
-    """
-    if not options.yes and not (planned.needs_second_person and not options.drill_options.approval):
-        _require_confirmation(console, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
-
-
-def _require_confirmation(console: Console, question: Text) -> None:
-    if not create_terminal(console).confirm(question, "yes"):
-        # Repairs that were confirmed earlier in the same command may already have run.
-        what = Text("not confirmed; the proposed action was not started", "未确认；未执行所提议的操作")
-        raise GateRefused(what, code="not-confirmed")
-
-
-def _execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
-    """Execute a recovery or switchover plan, add its summary to `result`, and return its verdict's exit code."""
-    with run as open_run, create_progress_printer(console, open_run) as timeline:
-        ended = open_run.execute(timeline.print_event, console.note)
-    result.runs.append(report_run(console, ended))
-    failure = VERDICT_ERRORS[ended.verdict]
-    return failure.exit_code if failure else 0

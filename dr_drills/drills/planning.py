@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
@@ -20,11 +20,12 @@ from dr_drills.drills.fault_environment import (
 from dr_drills.drills.forecast import PredictedStep, predict_steps
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
-from dr_drills.drills.runs import compute_plan_digest
+from dr_drills.drills.runs import build_plan_content
 from dr_drills.drills.scenarios.catalogue import find_scenario_file, is_scenario, load_named_scenario
 from dr_drills.drills.scenarios.scenario import DrillLevel, Scenario
 from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
+from dr_drills.evidence.approvals.plan_file import hash_plan
 from dr_drills.evidence.report.history import collect_step_durations, read_drill_reports
 from dr_drills.evidence.report.record import RULES_REVISION
 from dr_drills.evidence.report.site_map import describe_sites_and_links
@@ -59,6 +60,7 @@ class PlannedDrill:
     """A drill that is planned and ready to start. `digest` is the hash of its plan, which a second person approves.
 
     `approvers_sha256` is the hash of the list of approvers if a supervising organization signed that list, else "".
+    `stated_loss` is the possible loss as `recover` shows it to the approver.
     """
 
     connection: CloudConnection
@@ -67,6 +69,18 @@ class PlannedDrill:
     digest: str
     approvers_sha256: str = ""
     primary_sites: Mapping[str, str] = field(default_factory=dict)
+    stated_loss: Mapping[str, Any] | None = None
+
+    @property
+    def content(self) -> dict[str, Any]:
+        """The JSON values that hash to `digest`."""
+        steps = [predicted.document() for predicted in self.steps]
+        return build_plan_content(self.resolved, steps, self.connection.digest, self.approvers_sha256, self.stated_loss)
+
+    def with_stated_loss(self, stated_loss: Mapping[str, Any]) -> PlannedDrill:
+        """Return this plan with a digest that also covers a statement of its possible loss."""
+        stated = replace(self, stated_loss=stated_loss)
+        return replace(stated, digest=hash_plan(stated.content))
 
     @property
     def predicted_s(self) -> float:
@@ -93,6 +107,7 @@ class PlannedDrill:
             "topology_sha256": self.connection.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
+            **({"stated_loss": self.stated_loss} if self.stated_loss else {}),
             "rules_revision": RULES_REVISION,
             **self.describe_environment(),
             **describe_operator(),
@@ -140,7 +155,8 @@ def plan_resolved_scenario(
     }
     steps = predict_steps(resolved, states, measured_s)
     approvers = get_signed_approvers_digest(connection.path, connection.cloud, connection.state_directory.folder)
-    digest = compute_plan_digest(resolved, [predicted.document() for predicted in steps], connection.digest, approvers)
+    documents = [predicted.document() for predicted in steps]
+    digest = hash_plan(build_plan_content(resolved, documents, connection.digest, approvers))
     primary_sites = {name: state.holder for name, state in states.items() if state.holder in connection.cloud.sites}
     return PlannedDrill(connection, resolved, steps, digest, approvers, primary_sites)
 

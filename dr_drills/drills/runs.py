@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.history import has_run_ended, is_production_run, list_unhealed_faults
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.evidence.journal.event import Event, encode_canonical_json
+from dr_drills.evidence.approvals.plan_file import hash_plan
+from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.report.history import DRILLS_FOLDER
@@ -177,32 +177,34 @@ def read_run_scenario(run: RecordedRun) -> ResolvedScenario:
         ) from error
 
 
-def compute_plan_digest(
-    resolved: ResolvedScenario, steps: Sequence[Mapping[str, Any]], topology_sha256: str, approvers_sha256: str = ""
-) -> str:
-    """Return the hex SHA-256 of a plan. It changes with the topology, the cluster state and the planning rules.
+def build_plan_content(
+    resolved: ResolvedScenario,
+    steps: Sequence[Mapping[str, Any]],
+    topology_sha256: str,
+    approvers_sha256: str = "",
+    stated_loss: Mapping[str, Any] | None = None,
+) -> dict[str, Any]:
+    """Return what a plan's digest covers. It changes with the topology, the cluster state and the planning rules.
 
-    `steps` are the serialized predicted steps; their durations are not hashed. The list of approvers is part of the
-    hash if a supervising organization signed that list.
+    `steps` are the serialized predicted steps; their durations are left out. The list of approvers is covered if a
+    supervising organization signed that list, and the possible loss if `recover` stated it to an approver.
     """
     rows = [{name: value for name, value in step.items() if name != "predicted_s"} for step in steps]
-    document = {"script": resolved.document(), "steps": rows, "topology_sha256": topology_sha256}
-    document |= {"approvers_sha256": approvers_sha256} if approvers_sha256 else {}
-    return sha256(encode_canonical_json(document)).hexdigest()
+    optional = {"approvers_sha256": approvers_sha256, "stated_loss": stated_loss}
+    content = {"script": resolved.document(), "steps": rows, "topology_sha256": topology_sha256}
+    return content | {name: value for name, value in optional.items() if value}
 
 
 def require_current_plan(run: RecordedRun, topology_sha256: str, plan: str = "") -> None:
     """Raise GateRefused if the plan in a drill's journal is out of date, or its hash differs from `plan` (--plan)."""
     facts = run.events[0].data
     steps, approvers = facts.get("steps") or [], str(facts.get("approvers_sha256") or "")
+    content = build_plan_content(read_run_scenario(run), steps, topology_sha256, approvers, facts.get("stated_loss"))
     rules = {rule.id: (rule.timeout_s, str(rule.consent)) for rows in RULES_BY_PLAN_KIND.values() for rule in rows}
     rows = (
         (facts.get("topology_sha256") != topology_sha256, _TOPOLOGY_CHANGED),
         (bool(plan) and facts.get("plan_sha256") != plan, _OTHER_PLAN),
-        (
-            facts.get("plan_sha256") != compute_plan_digest(read_run_scenario(run), steps, topology_sha256, approvers),
-            _PLAN_CHANGED,
-        ),
+        (facts.get("plan_sha256") != hash_plan(content), _PLAN_CHANGED),
         (any(rules.get(step["rule"]) != (step["timeout_s"], step["consent"]) for step in steps), _RULES_CHANGED),
     )
     for stale, why in rows:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
-from dr_drills.repair.guards import StartBlocker, check_server_start
+from dr_drills.repair.guards import StartBlocker, check_server_start, list_unstopped_databases
 from dr_drills.repair.services import diagnose_program, diagnose_services, withhold_repair
 from dr_drills.repair.stalls import diagnose_stall
 from dr_drills.repair.state import (
@@ -20,7 +21,7 @@ from dr_drills.repair.state import (
 from govcloud.text import Text
 from health.status.upkeep import MIN_CERTIFICATE_DAYS
 from health.verdicts import CheckResult
-from topology.planning.cluster_state import NO_SITE, Tristate
+from topology.planning.cluster_state import Tristate
 
 MIN_FREE_BYTES = 32 << 20
 """A disk with less free space than this (two WAL segments) counts as full: PostgreSQL stops before space reaches 0."""
@@ -92,7 +93,7 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
             causes += _diagnose_server(state, host)
     explained = {cause.where for cause in causes if not cause.is_advisory}
     explained |= {host.name for host in state.hosts if host.host.site in lost}
-    checks = [_describe_check(check, state) for check in state.checks]
+    checks = [_describe_check(check, state) for check in state.checks if not _is_link_unmeasured(check, state, lost)]
     named = {(cause.component, cause.where) for cause in causes}
     rest = [
         cause
@@ -110,6 +111,15 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
 def list_warnings(state: CloudState) -> tuple[RepairFinding, ...]:
     """Return what an operator should look at, although it does not keep the cloud from being healthy."""
     return tuple(replace(_describe_check(check, state), needs_operator=True) for check in state.warnings)
+
+
+def _is_link_unmeasured(check: CheckResult, state: CloudState, lost: set[str]) -> bool:
+    """Return whether a link check fails at a site with an unreachable host, which may be the host that is pinged."""
+    ends = {*check.subject.split(" - ")} - lost
+    return check.rule == "S61" and any(
+        host.host.site in ends and not host.report and "S71" in state.list_failing_rules(host.name)
+        for host in state.hosts
+    )
 
 
 def _find_lost_sites(state: CloudState) -> set[str]:
@@ -172,19 +182,21 @@ def _diagnose_stopped_server(state: CloudState, host: HostState) -> RepairFindin
     finding = RepairFinding(
         "server-off", FailedComponent.HOST, host.name, cause, repair=Repair(RepairAction.START_SERVER, host.name)
     )
-    if hold is StartBlocker.TAKEOVER and host.is_database and state.worlds[host.host.service].forced == NO_SITE:
-        cause = Text(
-            "the server is shut off, and the DR site has taken over. Start it manually when you want to fail back; "
-            "its database stays stopped until the failback plan starts it",
-            "其云服务器已关机，且灾备中心已接管。准备回切时请自行启动；其数据库将等待回切方案",
-        )
-        command = _format_server_command("start", host)
-        return replace(finding, cause=cause, repair=None, command=command, needs_operator=True)
+    if hold is StartBlocker.TAKEOVER and host.is_database:
+        running = ", ".join(other.name for other in list_unstopped_databases(state, host))
+        if running:
+            cause = Text(
+                f"the server is shut off, and another site took over. It is started only when these hosts are shut "
+                f"off too, or answer with Patroni stopped: {running}",
+                f"云服务器已关机，且另一中心已接管。须待以下主机也已关机，"
+                f"或可连接且 Patroni 已停止，才会启动：{running}",
+            )
+            return replace(finding, cause=cause, repair=None, needs_operator=True)
     return withhold_repair(finding, hold)
 
 
 def _format_server_command(verb: str, host: HostState) -> str:
-    return f"openstack server {verb} {host.server_id}"
+    return f"openstack --os-cloud {shlex.quote(host.cloud_entry)} server {verb} {host.server_id}"
 
 
 def _explain_ssh_failure(host: HostState) -> Text:

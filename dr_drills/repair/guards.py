@@ -31,8 +31,32 @@ class StartBlocker(Enum):
 def check_server_start(state: CloudState, host: HostState) -> StartBlocker | None:
     """Return why a host must not be booted, or None if that is safe."""
     if host.is_database:
-        return check_database_start(state, host)
+        return None if _is_boot_guarded(state, host) else check_database_start(state, host)
     return check_etcd_start(state, host) if host.host.runs(Component.ETCD) else None
+
+
+def list_unstopped_databases(state: CloudState, host: HostState) -> list[HostState]:
+    """Return the hosts of a host's database service that a takeover left behind and that may be running."""
+    cluster = state.worlds[host.host.service]
+    return [
+        other
+        for other in state.list_database_hosts(host.host.service)
+        if _was_declared_lost(state, cluster, other) and _may_be_running(other)
+    ]
+
+
+def find_rejoin_plan(state: CloudState) -> PlanKind | None:
+    """Return the plan that follows once the database servers that are shut off after a takeover have been started."""
+    for service, cluster in state.worlds.items():
+        silent = [host for host in state.hosts if host.host.service == service and not host.report]
+        primary = find_primary_site(cluster)
+        if primary == NO_SITE or {host.server for host in silent} != {"SHUTOFF"}:
+            continue
+        if primary == cluster.dr:
+            return PlanKind.FAILBACK
+        if cluster.forced != NO_SITE:
+            return PlanKind.TAKE_BACK
+    return None
 
 
 def check_database_start(state: CloudState, host: HostState) -> StartBlocker | None:
@@ -96,6 +120,20 @@ def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
         return any(site.off is Tristate.YES for site in state.worlds[service].sites.values())
     databases = [host.report.database for host in hosts if host.report and host.report.database]
     return any(server.kept_down or server.boot_wait_s > BOOT_GUARD_S for server in databases)
+
+
+def _is_boot_guarded(state: CloudState, host: HostState) -> bool:
+    """Return whether a server that a takeover left behind can boot without its database accepting writes.
+
+    Its boot guard starts Patroni only beside a running peer, or if it can rule out a takeover. A promoted DR site never
+    lets it do so. An active site that took over alone is a running peer, so a fence must hide it.
+    """
+    cluster = state.worlds.get(host.host.service)
+    if cluster is None or host.server != "SHUTOFF" or not _was_declared_lost(state, cluster, host):
+        return False
+    primary = find_primary_site(cluster)
+    is_replaced = primary != NO_SITE and (primary == cluster.dr or host.host.site in state.fenced)
+    return is_replaced and not list_unstopped_databases(state, host)
 
 
 def _check_dr_start(state: CloudState, cluster: ClusterState, host: HostState) -> StartBlocker | None:

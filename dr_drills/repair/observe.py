@@ -130,7 +130,8 @@ class CloudInspector:
                 error = failure.what
         server = call_parallel({place: partial(self.nova.read_status, place.name)}, NOVA_TIMEOUT_S)[place]
         status = "" if isinstance(server, Unknown) else server
-        return HostState(place, None, status, error.en.removeprefix(f"{place.name}: "), self._ids.get(place.name, ""))
+        reason, entry = error.en.removeprefix(f"{place.name}: "), self.opened.cloud.sites[place.site].openstack
+        return HostState(place, None, status, reason, self._ids.get(place.name, ""), entry)
 
 
 def build_report_command(server: Host) -> tuple[str, ...]:

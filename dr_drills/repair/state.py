@@ -77,6 +77,7 @@ class HostState:
     """The observed state of one host, with the `report` that it gave over SSH.
 
     If there is no report, `error` says why, and `server` is the Nova status (empty if Nova did not answer).
+    `cloud_entry` is the name of its site in clouds.yaml.
     """
 
     host: Host
@@ -84,6 +85,7 @@ class HostState:
     server: str = ""
     error: str = ""
     server_id: str = ""
+    cloud_entry: str = ""
 
     @property
     def name(self) -> str:
@@ -179,6 +181,10 @@ class Repair:
     host: str
     unit: str = ""
     to: str = ""
+
+    @property
+    def is_start(self) -> bool:
+        return self.action in {RepairAction.START_SERVER, RepairAction.START_SERVICE}
 
     def document(self) -> dict[str, Any]:
         return {"action": str(self.action), "host": self.host, "unit": self.unit or None, "to": self.to or None}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -109,6 +110,15 @@ def find_approval(path: Path, plan: str) -> Approval | None:
         return read_approval(path)
     approvals = (_read_if_for_plan(file, plan) for file in path.iterdir() if file.is_file())
     return max((one for one in approvals if one), key=lambda one: one.parsed_statement.signed_at, default=None)
+
+
+def list_approved_plans(path: Path) -> set[str]:
+    """Return the plan digests that an approval file, or a directory of them, names. Verifies nothing."""
+    digests = set()
+    for file in path.iterdir() if path.is_dir() else (path,):
+        with suppress(InputInvalid, OSError):
+            digests.add(read_approval(file).parsed_statement.plan_sha256)
+    return digests
 
 
 def _read_if_for_plan(file: Path, plan: str) -> Approval | None:

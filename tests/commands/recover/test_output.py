@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from commands.recover.output import show_diagnosis
+from commands.recover.output import describe_diagnosis
 from dr_drills.repair.state import FailedComponent, RepairFinding
 from tests.dr_drills.repair.model import SILENT
 
@@ -16,8 +16,7 @@ def test_failed_check_is_hidden_only_by_a_possible_cause(cause, is_listed):
         RepairFinding(cause, FailedComponent.CERTIFICATE, "etcd-1", SILENT, needs_operator=True),
         RepairFinding("check-failed", FailedComponent.SERVICE, "db-1", SILENT, rule="S16"),
     ]
-    lines = []
 
-    show_diagnosis(SimpleNamespace(say=lines.append), SimpleNamespace(diagnoses={}), findings, ())
+    lines = describe_diagnosis(SimpleNamespace(diagnoses={}), findings, ())
 
     assert any("db-1" in line.en for line in lines) is is_listed

@@ -94,7 +94,7 @@ def build_plan(
     _opened: object, states: Mapping[str, ClusterState], _services: object, move: PlanRequest
 ) -> PlannedDrill:
     scenario = replace(build_scenario(str(move.kind), (), [move]), services=(SERVICE,))
-    return PlannedDrill(cast("Any", None), scenario, predict_steps(scenario, states), "0" * 64)
+    return PlannedDrill(cast("Any", SimpleNamespace(digest="t")), scenario, predict_steps(scenario, states), "0" * 64)
 
 
 @pytest.fixture
@@ -141,10 +141,12 @@ def test_repairs_need_a_confirmation(cloud: Cloud, monkeypatch: pytest.MonkeyPat
 
 def test_takeover_during_confirmation_cancels_the_repair(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
     """The operator may confirm minutes after the diagnosis."""
-    failure = Failure(get_host("postgresql", "a"))
+    failure = Failure(get_host("postgresql", "a"), "patroni.service")
     city = cloud("well", failure)
     taken_over = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(failure)
-    monkeypatch.setattr(recover, "_require_confirmation", lambda *_: setattr(city, "model", taken_over))
+    monkeypatch.setattr(recover, "require_confirmation", lambda *_: setattr(city, "model", taken_over))
+    monkeypatch.setattr(recover, "confirm_plan", lambda *_: None)
+    monkeypatch.setattr(recover, "execute_run", lambda *_: 1)
 
     assert city.recover()[0] == 1
     assert not city.orders
@@ -195,7 +197,7 @@ def test_city_loss_shows_recovery_plan_and_data_at_risk(cloud: Cloud) -> None:
     assert f"after {NEWEST:%Y-%m-%d %H:%M:%S} UTC, " in output
     assert "10.0 rows/s" in output
     assert "second person: li.na" in output
-    assert "off: a b; " in output
+    assert "--vouched a.off --vouched b.off" in output
 
 
 def test_city_waiting_for_dr_site_shows_how_to_continue(cloud: Cloud) -> None:
@@ -208,7 +210,7 @@ def test_lost_site_is_named_while_primary_is_up(cloud: Cloud) -> None:
     code, output = cloud("site-lost").recover()
 
     assert code == 1
-    assert output.startswith("site b: ")
+    assert output.splitlines()[1].startswith("  site b: ")
     assert "中心 b：" in cloud("site-lost").recover(lang="zh")[1]
 
 
@@ -255,7 +257,7 @@ def test_exit_code_depends_on_the_remaining_work(
         city.model = ModelCloud.from_truth(STATES[then[1]][0])
         return 6
 
-    monkeypatch.setattr(recover, "_execute_run", run_plan)
+    monkeypatch.setattr(recover, "execute_run", run_plan)
 
     assert city.recover(yes=True)[0] == code
     assert (len(ran), city.now) == (1, 0)
@@ -300,7 +302,7 @@ def test_forced_failover_states_the_loss_and_needs_a_second_person(cloud: Cloud)
     assert f"possible data loss: writes after {NEWEST:%Y-%m-%d %H:%M:%S}" in output
     assert "the DR replica has newer data" in output
     assert "second person: li.na" in output
-    assert "off: b; " in output
+    assert "--vouched b.off" in output
 
 
 @pytest.mark.parametrize("returns", [True, False])
@@ -311,7 +313,7 @@ def test_forced_failover_comes_only_after_every_repair(
     city, repairs_before_plan = cloud("newest-lost", Failure(get_host("postgresql", "b"))), []
     city.model = replace(city.model, truth=replace(city.model.truth, up=frozenset(SITES)))
     city.repairs_work = returns
-    monkeypatch.setattr(recover, "_execute_run", lambda *_: repairs_before_plan.append(len(city.orders)) or 4)
+    monkeypatch.setattr(recover, "execute_run", lambda *_: repairs_before_plan.append(len(city.orders)) or 4)
 
     assert (city.recover(yes=True)[0], repairs_before_plan) == ((0, []) if returns else (4, [3]))
 

@@ -23,8 +23,9 @@ from dr_drills.drills.run_approvals import (
     check_resume_approvals,
     check_start_approvals,
 )
-from dr_drills.drills.runs import RecordedRun, compute_plan_digest, find_run, get_drills_directory, require_current_plan
+from dr_drills.drills.runs import RecordedRun, build_plan_content, find_run, get_drills_directory, require_current_plan
 from dr_drills.evidence.approvals import operator_identity
+from dr_drills.evidence.approvals.plan_file import hash_plan
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import ReplicationTargets
@@ -87,7 +88,7 @@ def healthy_state() -> ClusterState:
 
 def plan_drill(connection: FakeConnection, resolved: ResolvedScenario = CITY_LOST) -> Any:
     steps = predict_steps(resolved, {"citizen-db": healthy_state()})
-    digest = compute_plan_digest(resolved, [one.document() for one in steps], connection.digest)
+    digest = hash_plan(build_plan_content(resolved, [one.document() for one in steps], connection.digest))
     return PlannedDrill(cast("Any", connection), resolved, steps, digest)
 
 

@@ -9,13 +9,14 @@ from typing import Any
 import pytest
 
 from dr_drills.repair.diagnosis import OPERATOR_RULES, diagnose_cloud
-from dr_drills.repair.guards import is_plan_needed
+from dr_drills.repair.guards import find_rejoin_plan, is_plan_needed
 from dr_drills.repair.state import (
     ETCD_UNIT,
     PATRONI_UNIT,
     ClientImpact,
     CloudState,
     DatabaseHostState,
+    HostReport,
     Repair,
     RepairAction,
     RepairFinding,
@@ -116,14 +117,16 @@ def test_cloud_in_which_everything_is_down_is_started_in_order(*, servers: bool)
 
 @pytest.mark.parametrize(("situation", "lost"), [("dr-leads", CITY), ("survivor-leads", ("a", DR))])
 @pytest.mark.parametrize("unit", ["", PATRONI_UNIT])
-def test_database_given_up_for_a_takeover_is_never_started(situation: str, lost: tuple[str, ...], unit: str) -> None:
+def test_database_given_up_for_a_takeover_never_takes_writes(situation: str, lost: tuple[str, ...], unit: str) -> None:
     """Whatever else has failed with it, even the evidence of the takeover. The new primary is started, though."""
     given_up = {Failure(get_host("postgresql", site), unit) for site in lost}
     cloud = ModelCloud.from_truth(STATES[situation][0]).fail(*given_up)
     (new,) = set(SITES) - set(lost)
 
     for other in (one for one in list_failures() if one.unit in {"", ETCD_UNIT, PATRONI_UNIT}):
-        assert given_up <= repair_all(cloud.fail(other).settle()).failures, other
+        repaired = repair_all(cloud.fail(other).settle())
+        assert not unit or given_up <= repaired.failures, other
+        assert not any(map(repaired.truth.acknowledges, lost)), other
     for failure in (Failure(get_host("postgresql", new)), Failure(get_host("postgresql", new), PATRONI_UNIT)):
         assert failure.repair in list_repairs(cloud.fail(failure).settle().observe())
 
@@ -197,14 +200,16 @@ def test_cause_that_needs_an_operator_names_the_command(changes: dict[str, Any],
     ("server", "name", "command"),
     [
         ("DELETED", "server-deleted", "govcloud deploy TOPOLOGY"),
-        ("PAUSED", "server-not-running", "openstack server unpause id-1"),
-        ("ACTIVE", "host-unreachable", "openstack server reboot id-1"),
+        ("PAUSED", "server-not-running", "openstack --os-cloud b-admin server unpause id-1"),
+        ("ACTIVE", "host-unreachable", "openstack --os-cloud b-admin server reboot id-1"),
         ("", "host-unreachable", ""),
     ],
 )
 def test_server_that_is_not_simply_off_is_not_started(server: str, name: str, command: str) -> None:
     """Nova's status is the cause."""
-    state = change_host(CLOUD.fail(Failure(MEMBER)).observe(), MEMBER, server=server, server_id="id-1")
+    state = change_host(
+        CLOUD.fail(Failure(MEMBER)).observe(), MEMBER, server=server, server_id="id-1", cloud_entry="b-admin"
+    )
 
     finding = get_only_finding(state)
 
@@ -276,13 +281,31 @@ def test_replica_that_cannot_rewind_is_reseeded_only_from_a_primary() -> None:
     assert {one.host for one in list_repairs(fail_check(observe(without_primary), "S03", STANDBY))} == {PRIMARY}
 
 
-def test_city_server_that_is_off_after_a_dr_takeover_is_left_to_the_operator() -> None:
-    """A failback needs it, so the command is named."""
-    state = ModelCloud.from_truth(STATES["dr-leads"][0]).fail(Failure(PRIMARY)).observe()
+@pytest.mark.parametrize(
+    ("situation", "lost", "plan"),
+    [("dr-leads", CITY, PlanKind.FAILBACK), ("survivor-leads", ("a", DR), PlanKind.TAKE_BACK)],
+)
+def test_servers_left_by_a_takeover_boot_only_while_their_guard_holds(situation, lost, plan) -> None:
+    """The boot guard would start Patroni beside a running peer, and a peer that cannot be asked may be running."""
+    first, second = (Failure(get_host("postgresql", site)) for site in lost)
+    state = ModelCloud.from_truth(STATES[situation][0]).fail(first, second).observe()
+    running = HostReport({}, database=DatabaseHostState(running=True))
 
-    finding = next(one for one in diagnose_cloud(change_host(state, PRIMARY, server_id="id-1")) if one.where == PRIMARY)
+    assert (list_repairs(state), find_rejoin_plan(state)) == ({first.repair, second.repair}, plan)
+    assert not list_repairs(change_host(state, second.host, server=""))
+    assert not list_repairs(change_host(state, second.host, server="", report=running))
+    assert bool(list_repairs(replace(state, fenced=frozenset()))) is (plan is PlanKind.FAILBACK)
+    assert not any("openstack" in one.command for one in diagnose_cloud(state))
 
-    assert (finding.repair, finding.command) == (None, "openstack server start id-1")
+
+def test_host_that_is_cut_off_is_named_without_its_links() -> None:
+    """The other sites ping that host. A link between two sites whose hosts all answer is still named."""
+    state = change_host(CLOUD.fail(Failure(STANDBY)).observe(), STANDBY, server="ACTIVE")
+    links = (CheckResult("S61", Verdict.FAIL, f"{one} - {other}", "", SILENT) for one, other in combinations(SITES, 2))
+
+    findings = diagnose_cloud(replace(state, checks=(*state.checks, *links)))
+
+    assert [one.where for one in findings] == [STANDBY, f"a - {DR}"]
 
 
 def test_failback_is_not_offered_while_a_database_server_is_off() -> None:

@@ -1,0 +1,87 @@
+"""One inspection of a cloud for `govcloud recover`: its findings, its recovery plan, and who must sign that plan."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from commands.recover.loss import bind_loss
+from topology.planning.cluster_state import Tristate, tristate_all
+from topology.planning.recovery import apply_client_probes
+from topology.planning.steps import PlanKind, StepAction
+
+if TYPE_CHECKING:
+    from dr_drills.drills.planning import DrillOptions
+    from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.repair.observe import CloudInspector
+    from dr_drills.repair.state import CloudState, RepairFinding
+
+
+@dataclass(frozen=True)
+class CloudDiagnosis:
+    """The result of inspecting the cloud once: its state, the recovery plan needed and the failed components.
+
+    `rejoin` is the plan that will bring back the sites of a takeover once their servers run.
+    """
+
+    state: CloudState
+    assessment: RecoveryAssessment
+    findings: tuple[RepairFinding, ...]
+    warnings: tuple[RepairFinding, ...]
+    rejoin: PlanKind | None
+
+    @property
+    def is_healthy(self) -> bool:
+        return self.assessment.is_healthy and not self.findings
+
+    @property
+    def is_rejoin_planned(self) -> bool:
+        planned = self.assessment.planned
+        return planned is not None and planned.resolved.courses[0].kind in {PlanKind.FAILBACK, PlanKind.TAKE_BACK}
+
+    def list_unconfirmed_sites(self) -> list[str]:
+        """Return the sites whose databases the plan must find off, although neither SSH nor Nova reaches them."""
+        steps = self.assessment.planned.steps if self.assessment.planned else ()
+        silent = {(host.host.service, host.host.site) for host in self.state.hosts if not (host.report or host.server)}
+        stops = (one for one in steps if one.step.rule.action is StepAction.PROVE_OFF)
+        return list(dict.fromkeys(one.step.target for one in stops if (one.service, one.step.target) in silent))
+
+
+def inspect_cloud(inspector: CloudInspector, path: Path, to: str, options: DrillOptions) -> CloudDiagnosis:
+    """Observe and diagnose a cloud without changing it. `to` is the site that the operator chose for the primary."""
+    from dr_drills.drills.recovery import plan_recovery
+    from dr_drills.repair.diagnosis import diagnose_cloud, list_warnings
+    from dr_drills.repair.guards import find_rejoin_plan, is_plan_needed
+
+    state = inspector.observe()
+    findings = tuple(
+        replace(finding, command=finding.command.replace("TOPOLOGY", shlex.quote(str(path))))
+        for finding in diagnose_cloud(state)
+    )
+    assessment = plan_recovery(inspector.opened, state.worlds, to, partial(is_plan_needed, state))
+    served = {client.service: client.served for client in state.clients}
+    diagnoses = {
+        name: apply_client_probes(one, served.get(name, Tristate.UNKNOWN), tristate_all(served.values()))
+        for name, one in assessment.diagnoses.items()
+    }
+    assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(inspector), _list_signed(options))
+    return CloudDiagnosis(state, assessment, findings, list_warnings(state), find_rejoin_plan(state))
+
+
+def get_plans_folder(inspector: CloudInspector) -> Path:
+    from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER
+
+    return inspector.opened.state_directory.folder / PLANS_FOLDER
+
+
+def _list_signed(options: DrillOptions) -> Collection[str]:
+    """Return the plan digests that the command line names. Their signatures are verified when the plan starts."""
+    from dr_drills.evidence.approvals.approval import list_approved_plans
+
+    if options.plan:
+        return {options.plan}
+    return list_approved_plans(options.approval) if options.approval else ()

@@ -1,0 +1,78 @@
+"""What `recover` and `switchover` share: their options and JSON result, and confirming and executing a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from commands.drill.run import VERDICT_ERRORS, create_progress_printer, report_run
+from commands.terminal import create_terminal
+from govcloud.console import Console
+from govcloud.errors import GateRefused
+from govcloud.text import Text
+
+if TYPE_CHECKING:
+    from dr_drills.drills.active_run import ActiveRun
+    from dr_drills.drills.planning import DrillOptions, PlannedDrill
+
+
+@dataclass(frozen=True)
+class RecoverOptions:
+    """The options of `recover` and `switchover`: `to` is the new primary's site; `drill_options` holds approvals."""
+
+    drill_options: DrillOptions
+    to: str = ""
+    plan_only: bool = False
+    watch: bool = False
+    yes: bool = False
+
+
+@dataclass
+class RecoverResult:
+    """The JSON result of one `recover` or `switchover` command."""
+
+    services: Mapping[str, Any] = field(default_factory=dict)
+    way_out: Mapping[str, Any] | None = None
+    runs: list[Mapping[str, Any]] = field(default_factory=list)
+    findings: list[Mapping[str, Any]] = field(default_factory=list)
+    remaining: list[Mapping[str, Any]] = field(default_factory=list)
+    warnings: list[Mapping[str, Any]] = field(default_factory=list)
+    repairs: list[Mapping[str, Any]] = field(default_factory=list)
+    clients: Mapping[str, Any] = field(default_factory=dict)
+
+    def emit(self, console: Console, code: int) -> int:
+        console.print_document({"ok": not code, "exit_code": code, **vars(self)})
+        return code
+
+
+def say_lines(console: Console, lines: Iterable[Text]) -> None:
+    for line in lines:
+        console.say(line)
+
+
+def confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptions) -> None:
+    """Ask the operator to confirm a plan, unless --yes was given.
+
+    Do not ask if the plan needs a second person's approval and none was given: starting the plan then fails with a
+    message that explains how to get the approval.
+    """
+    if not options.yes and not (planned.needs_second_person and not options.drill_options.approval):
+        require_confirmation(console, Text("Run this plan? (yes/no)", "执行该方案？(yes/no)"))
+
+
+def require_confirmation(console: Console, question: Text) -> None:
+    if not create_terminal(console).confirm(question, "yes"):
+        # Repairs that were confirmed earlier in the same command may already have run.
+        what = Text("not confirmed; the proposed action was not started", "未确认；未执行所提议的操作")
+        raise GateRefused(what, code="not-confirmed")
+
+
+def execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
+    """Execute a recovery or switchover plan, add its summary to `result`, and return its verdict's exit code."""
+    with run as open_run, create_progress_printer(console, open_run) as timeline:
+        ended = open_run.execute(timeline.print_event, console.note)
+    result.runs.append(report_run(console, ended))
+    failure = VERDICT_ERRORS[ended.verdict]
+    return failure.exit_code if failure else 0
