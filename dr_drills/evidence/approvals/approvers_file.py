@@ -13,6 +13,7 @@ from dr_drills.evidence.approvals.approvers import Approvers
 from dr_drills.evidence.approvals.signing import compute_fingerprint, find_signing_key
 from govcloud.errors import GateRefused
 from govcloud.text import Text
+from stacks.rollout.deployed_topology import choose_approvers_file
 from topology.model import Cloud
 
 APPROVERS_SUFFIX = ".approvers"
@@ -60,12 +61,13 @@ def get_signature_namespace(cloud: str) -> str:
 def find_approvers_file(topology: Path, home: Path) -> Path:
     """Find the approvers file: next to the topology, where changes are reviewed, else in the state directory.
 
+    A file that a later deployment has changed or deleted is ignored in favour of the deployed one.
+
     Raises GateRefused if it is missing, or writable by group or others.
     """
     next_to_topology = topology / APPROVERS_FILE_NAME if topology.is_dir() else topology.with_suffix(APPROVERS_SUFFIX)
-    path = next(
-        (candidate for candidate in (next_to_topology, home / APPROVERS_FILE_NAME) if candidate.is_file()), None
-    )
+    candidates = (choose_approvers_file(next_to_topology, home), home / APPROVERS_FILE_NAME)
+    path = next((candidate for candidate in candidates if candidate.is_file()), None)
     if path is None:
         raise GateRefused(
             Text("there is no approvers file, so no approval can be verified", "尚无批准人文件，因此无人可以批准"),
