@@ -150,8 +150,9 @@ def _check_saved(view: GroupView) -> Iterator[HealthFinding]:
             count, path = saved["transactions"], saved["path"]
             yield warning(
                 one.name,
-                f"{count} transaction(s) that the group lacks are saved in {path}; review and delete that file",
-                f"组内缺少的 {count} 个事务已保存在 {path}；请核对后删除该文件",
+                f"{count} transaction(s) that the group lacks are saved in {path}; review them, then delete "
+                f"that file or create {path}.reviewed",
+                f"组内缺少的 {count} 个事务已保存在 {path}；请核对后删除该文件，或创建 {path}.reviewed",
             )
 
 

@@ -12,14 +12,13 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from functools import partial
 from http.server import ThreadingHTTPServer
-from pathlib import Path
 from ssl import PROTOCOL_TLS_SERVER, SSLContext
 from typing import Any
 
 import pymysql
 
 from playbooks.host.files import hold_lock
-from playbooks.host.mysql import accounts, group, member
+from playbooks.host.mysql import accounts, commit_time, diverged, group, member, records
 from playbooks.host.mysql.backup import BACKUP_RECORD
 from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
@@ -46,6 +45,8 @@ STALE_S = 4.0
 """A server that has not answered for this long gets no clients. The others elect its successor after 5 s."""
 HUNG_S = 6.0
 """A member that works notices within 5 s that another has left its group."""
+COPY_RETRY_S = 10.0
+"""After a copy has failed, the status gives the reason for this long, and the volume gets a rest."""
 ERRORS = (pymysql.Error, OSError, ToolFailed, subprocess.SubprocessError)
 
 
@@ -62,6 +63,8 @@ class Agent:
         self._has_own: dict[str, bool | None] = dict.fromkeys(self._others)
         self._confirmed_at = time.monotonic()
         self._settled: object = None
+        self._refusal = ("", 0.0)
+        self._timed = ("", "")
         self._is_blocked: dict[str, bool] = {}
         self.volume = Volume(HOME).create_probe()
 
@@ -76,11 +79,12 @@ class Agent:
     def run_reading(self) -> float:
         """Read the server's state, and open or close it to clients."""
         began, was_serving = time.monotonic(), self.status.is_serving
-        own = replace(MemberStatus(self._settings.name, self._settings.is_dr), **_read_records())
+        own = MemberStatus(self._settings.name, self._settings.is_dr, **records.read_records())
+        own = replace(own, backup=read_record(BACKUP_RECORD, {}))
         try:
             fields, is_open = member.read_server(self._reader, self._settings)
             own = replace(own, **fields)
-            _record_view(own)
+            records.record_group(own)
             is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
             if is_serving != is_open:
                 self._reader.run("SET GLOBAL offline_mode = %s", int(not is_serving))
@@ -93,6 +97,14 @@ class Agent:
             own.list_members(group.UNREACHABLE) or group.may_serve(own) != own.is_serving
         )
         return BUSY_INTERVAL_S if is_changing or (own.primary == own.name and not own.is_writable) else QUIET_INTERVAL_S
+
+    def run_timing(self) -> float:
+        """Find the commit time of the newest transaction. That reads the volume, which may stall."""
+        own = self.status
+        if own.state != group.STOPPED and (own.transactions, own.executed) != self._timed:
+            self._notes["applied_at"] = commit_time.find_commit_time(own)
+            self._timed = own.transactions, own.executed
+        return BUSY_INTERVAL_S
 
     def _is_confirmed(self, own: MemberStatus) -> bool:
         online = {name: address for name, address in self._others.items() if own.members.get(name) == group.ONLINE}
@@ -138,16 +150,21 @@ class Agent:
         with hold_lock(member.LOCK):
             own = self.status
             if own.state != group.STOPPED:  # the command may have changed things since the last reading
-                own = replace(own, **_read_records(), **member.read_server(self._actor, self._settings)[0])
+                own = replace(own, **records.read_records(), **member.read_server(self._actor, self._settings)[0])
             missing = own.list_silent()
+            is_stranded = len(own.members) == 1 and group.ALONE not in own.permits
             asked = {name: one for name, one in self._others.items() if name not in missing}
-            peers = member.ask_agents(asked) if missing or own.state == group.OFFLINE else {}
+            peers = member.ask_agents(asked) if missing or own.state == group.OFFLINE or is_stranded else {}
+            if own.state == group.OFFLINE and any(peer.has_majority for peer in peers.values()):
+                records.SAW_GROUP_END.unlink(missing_ok=True)
             decision = group.decide(own, peers, list(self._settings.members))
+            if decision.action is Action.COPY and time.monotonic() < self._refusal[1]:
+                decision = Decision(Action.WAIT, self._refusal[0])
             self._note_activity(decision)
             if (permits := group.list_current_permits(own)) != own.permits:
-                write_record(member.PERMITS, permits)
+                write_record(records.PERMITS, permits)
             self._act(decision, own, peers)
-        is_calm = own.state == group.ONLINE and not missing and decision.action is Action.WAIT
+        is_calm = own.state == group.ONLINE and not (missing or is_stranded) and decision.action is Action.WAIT
         self._settled = situation if is_calm and own.is_serving == group.may_serve(own) else None
         return BUSY_INTERVAL_S if missing else QUIET_INTERVAL_S if own.is_in_group else 1.0
 
@@ -155,13 +172,16 @@ class Agent:
         server = self._actor
         match decision.action:
             case Action.START_GROUP:
-                member.start_group(server, own)
+                member.start_group(server, own, peers)
             case Action.OPEN_EPOCH:
                 member.open_epoch(server, self._settings)
             case Action.JOIN:
                 member.join_group(server, peers[decision.subject])
             case Action.COPY:
-                member.copy_from(server, self._settings, own, peers[decision.subject])
+                try:
+                    member.copy_from(server, self._settings, own, peers[decision.subject])
+                except ERRORS as error:
+                    self._refusal = f"it cannot copy {decision.subject}: {error}", time.monotonic() + COPY_RETRY_S
             case Action.LEAVE:
                 server.run("STOP GROUP_REPLICATION")
             case Action.KILL:
@@ -178,18 +198,20 @@ class Agent:
             text = f"it leaves the group, because its link to {decision.subject} is cut"
         if text and text != self._notes.get("activity"):
             print(text, flush=True)
-        self._notes = self._notes | {"activity": text}
+        self._notes["activity"] = text
 
     def run_upkeep(self) -> float:
         """Enforce the size limits, and publish the metrics."""
         own, sizes = self.status, {}
         try:
+            self._notes["saved"] = diverged.list_unreviewed()
             if own.is_serving:
                 sizes = accounts.enforce_size_limits(self._keeper, self._settings)
             unwritable = accounts.list_unwritable_tables(self._keeper) if own.is_serving else []
             copied = self._keeper.read_value("SELECT SUM(data) FROM performance_schema.clone_progress")
-            saved = [one for one in read_record(member.SAVED, []) if Path(one["path"]).exists()]
-            self._notes = self._notes | {"unwritable": unwritable, "copied": int(copied or 0), "saved": saved}
+            self._notes |= {"unwritable": unwritable, "copied": int(copied or 0)}
+            if own.state == group.ONLINE:
+                commit_time.record_commit_time(own)
         finally:
             write_metrics(self.status, self._settings, sizes)
         return UPKEEP_INTERVAL_S if own.state == group.ONLINE else 2.0
@@ -208,28 +230,10 @@ class Agent:
         """Kill a server whose volume has stalled. It would stay in the group, and no successor would be elected."""
         self.volume.sample(time.monotonic())
         stall, own = self.volume.stall, self._status
-        self._notes = self._notes | {"stall": stall.cause if stall else ""}
+        self._notes["stall"] = stall.cause if stall else ""
         if stall and len(own.last_view) == len(self._settings.members) and not own.list_members(group.UNREACHABLE):
             with suppress(subprocess.SubprocessError):
                 systemctl("kill", "--signal=KILL", UNIT)
-
-
-def _read_records() -> dict[str, Any]:
-    return {
-        "last_view": read_record(member.LAST_VIEW, []),
-        "permits": read_record(member.PERMITS, []),
-        "is_held": member.HOLD.exists(),
-        "was_running": member.WAS_RUNNING.exists(),
-        "backup": read_record(BACKUP_RECORD, {}),
-    }
-
-
-def _record_view(own: MemberStatus) -> None:
-    if own.has_majority and not own.is_held:
-        if sorted(own.members) != own.last_view:
-            write_record(member.LAST_VIEW, sorted(own.members))
-        if not own.was_running:
-            member.WAS_RUNNING.touch()
 
 
 def _repeat(round_: Callable[[], float]) -> None:
@@ -276,10 +280,10 @@ def main() -> None:
     """Run until a thread dies; systemd then starts the agent again."""
     settings = load_settings()
     agent = Agent(settings)
-    member.WAS_RUNNING.parent.mkdir(exist_ok=True)
+    records.WAS_RUNNING.parent.mkdir(exist_ok=True)
     agent.run_reading()  # a restarted agent must not tell the proxies that its primary is closed
     links = (partial(agent.run_link_check, name) for name in settings.members if name != settings.name)
-    rounds = (agent.run_reading, agent.run_action, agent.run_upkeep, agent.run_routing, *links)
+    rounds = (agent.run_reading, agent.run_timing, agent.run_action, agent.run_upkeep, agent.run_routing, *links)
     threads = [agent.volume.thread, *(threading.Thread(target=_repeat, args=(one,), daemon=True) for one in rounds)]
     servers = _create_servers(agent, settings.members[settings.name])
     threads += [threading.Thread(target=server.serve_forever, daemon=True) for server in servers]

@@ -21,10 +21,10 @@ from typing import Any
 import pymysql
 
 from playbooks.host.files import hold_lock
-from playbooks.host.mysql import accounts, copies, group, install, member, restore
+from playbooks.host.mysql import accounts, copies, group, install, member, records, restore
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
-from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, read_record, write_record
+from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, write_record
 from playbooks.host.systemd import systemctl
 
 IDLE_TIMEOUT_S = 180
@@ -86,34 +86,40 @@ def become_primary(settings: Settings) -> None:
     """Move the primary to this member without losing a write."""
     with hold_lock(member.LOCK), Server() as server:
         if settings.is_dr:
-            write_record(member.PERMITS, [group.AT_DR])
+            write_record(records.PERMITS, [group.AT_DR])
         member.hand_over(server, settings.members[settings.name])
 
 
 def hold(_settings: Settings) -> None:
     """Keep this member out of every group until it is released. A server that restarts is outside the group."""
-    if not member.HOLD.exists() or member.WAS_RUNNING.exists():
-        write_record(member.HOLD, value=True)
-        write_record(member.PERMITS, [])
+    if not records.HOLD.exists() or records.WAS_RUNNING.exists():
+        write_record(records.HOLD, value=True)
+        write_record(records.PERMITS, [])
         with suppress(subprocess.CalledProcessError):  # it has no process
             systemctl("kill", "--signal=KILL", UNIT)
-        member.WAS_RUNNING.unlink(missing_ok=True)
+        records.WAS_RUNNING.unlink(missing_ok=True)
 
 
 def release(_settings: Settings) -> None:
-    member.HOLD.unlink(missing_ok=True)
+    records.HOLD.unlink(missing_ok=True)
 
 
 def take_over(settings: Settings) -> None:
-    """Let this member form a group of its own. The other two must be off, and writes that only they have are lost."""
+    """Let this member form a group of its own. The other two must be held or off, and later save what it lacks.
+
+    MySQL applies the member's relay log before the new group accepts a write.
+    """
     with hold_lock(member.LOCK), Server() as server:
-        if group.ALONE in read_record(member.PERMITS, []) and read_record(member.LAST_VIEW, []) == [settings.name]:
+        own = MemberStatus(settings.name, **records.read_records(), **member.read_server(server, settings)[0])
+        if own.has_taken_over and own.is_in_group:
             return
         server.run("STOP GROUP_REPLICATION")
         time.sleep(1)  # the agent must not record the old view afterwards
-        write_record(member.LAST_VIEW, [settings.name])
-        write_record(member.PERMITS, [group.ALONE, *([group.AT_DR] if settings.is_dr else [])])
-        member.HOLD.unlink(missing_ok=True)
+        write_record(records.LAST_VIEW, [settings.name])
+        write_record(records.PERMITS, [group.ALONE, *([group.AT_DR] if settings.is_dr else [])])
+        records.ONCE_EXECUTED.unlink(missing_ok=True)
+        records.HOLD.unlink(missing_ok=True)
+        records.WAS_RUNNING.touch()
 
 
 LONG_ACTIONS = restore.ACTIONS | copies.ACTIONS

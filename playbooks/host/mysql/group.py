@@ -29,12 +29,14 @@ class MemberStatus:
         members: The state of each member of its group, as this member sees it.
         transactions: The GTIDs that it has applied or still has to apply. `executed` has only the former.
         last_view: The members of the last group in which it had a majority. It survives a restart.
-        was_running: Whether it has been in a group since its host booted and since a plan last held it.
+        was_running: Whether it has been in a group or taken over since its host booted and since a plan last held it.
+        saw_group_end: Whether it saw its last group lose the majority, so that this group cannot have gone on.
+        once_executed: The GTIDs that it had applied when it was last online, unless its host has booted since.
         is_held: Whether a plan keeps it out of every group.
         silent_s: How long each other member's host has not answered this one.
-        applied_at: The Unix time at which the last transaction that it applied was committed; 0 after a restart.
+        applied_at: The Unix time at which the newest of `transactions` was committed; 0 if there is none or unknown.
         activity: What its agent is doing, or why it waits. `copied` counts the bytes of a running copy.
-        saved: The files with transactions that the group lacked when this member rejoined it.
+        saved: The unreviewed files with transactions that the group lacked when this member rejoined it.
         unwritable: The tables to which Group Replication refuses every write.
     """
 
@@ -51,6 +53,8 @@ class MemberStatus:
     purged: str = ""
     last_view: list[str] = field(default_factory=list)
     was_running: bool = False
+    saw_group_end: bool = False
+    once_executed: str = ""
     permits: list[str] = field(default_factory=list)
     is_held: bool = False
     silent_s: Mapping[str, float] = field(default_factory=dict)
@@ -91,6 +95,21 @@ class MemberStatus:
     def has_opened_epoch(self) -> bool:
         """Whether its group has written a transaction, by which a member can tell that the group is newer."""
         return self.group in parse_gtids(self.executed)
+
+    @property
+    def is_reverted(self) -> bool:
+        """Whether it is known to have lost transactions. After a boot, nothing on its host can tell."""
+        return bool(subtract_gtids(self.once_executed, self.transactions))
+
+    @property
+    def is_unbroken(self) -> bool:
+        """Whether its data and its records are certainly its latest, and not those of a snapshot."""
+        return self.was_running and not self.is_reverted
+
+    @property
+    def has_taken_over(self) -> bool:
+        """Whether its records say that a plan let it serve alone, and that no member has joined it since."""
+        return ALONE in self.permits and self.last_view == [self.name]
 
     @property
     def recency(self) -> tuple[int, int]:
@@ -158,13 +177,18 @@ def decide(own: MemberStatus, peers: Peers, names: list[str]) -> Decision:
     if own.is_held:
         return Decision(Action.WAIT, "a recovery plan keeps it out of the group")
     if own.is_in_group:
-        return _decide_as_primary(own, names) if own.is_primary else _decide_as_replica(own, peers)
+        return _decide_as_primary(own, peers, names) if own.is_primary else _decide_as_replica(own, peers)
     if primary := max((peer for peer in peers.values() if peer.is_primary), key=lambda one: one.recency, default=None):
         return _decide_joining(own, peers, primary)
     return _decide_restart(own, peers, names)
 
 
-def _decide_as_primary(own: MemberStatus, names: list[str]) -> Decision:
+def _decide_as_primary(own: MemberStatus, peers: Peers, names: list[str]) -> Decision:
+    if len(own.members) == 1 and ALONE not in own.permits:
+        # It has served nobody since it was left alone, so the member with newer data can restart the group instead.
+        waiting = (peer for peer in peers.values() if peer.state == OFFLINE and not peer.is_held)
+        if any(_has_newer_transactions(peer, own) for peer in waiting):
+            return Decision(Action.LEAVE)
     if not own.has_opened_epoch:
         return Decision(Action.OPEN_EPOCH)
     others = [name for name in names if name != own.name and own.members.get(name) == ONLINE]
@@ -195,25 +219,56 @@ def _decide_joining(own: MemberStatus, peers: Peers, primary: MemberStatus) -> D
     if not primary.has_opened_epoch:
         return Decision(Action.WAIT, "the group is starting")
     extra = subtract_gtids(own.transactions, primary.transactions)
-    if find_epoch(extra) >= find_epoch(primary.group):
-        return Decision(Action.WAIT, f"it has newer transactions than the primary {primary.name}")
+    if _has_newer_transactions(own, primary):
+        # A primary of the same group may still be committing them. One that has committed later ones never will.
+        has_moved_on = find_epoch(extra) > find_epoch(primary.group) or primary.applied_at > own.applied_at > 0
+        if not (primary.is_serving and has_moved_on):
+            return Decision(Action.WAIT, f"it has newer transactions than the primary {primary.name}")
     needs_copy = extra or subtract_gtids(primary.purged, own.executed)
     return Decision(Action.COPY if needs_copy else Action.JOIN, primary.name)
+
+
+def _has_newer_transactions(one: MemberStatus, primary: MemberStatus) -> bool:
+    """Return whether a member has transactions that the primary lacks, and that its group did not start without."""
+    return find_epoch(subtract_gtids(one.transactions, primary.transactions)) >= find_epoch(primary.group)
 
 
 def _decide_restart(own: MemberStatus, peers: Peers, names: list[str]) -> Decision:
     if any(peer.is_in_group or peer.state == ERROR for peer in peers.values()):
         return Decision(Action.WAIT, "the group has no primary")
-    if ALONE in own.permits and own.last_view == [own.name]:
-        return Decision(Action.START_GROUP)
-    present = {name: one for name, one in {**peers, own.name: own}.items() if one.state == OFFLINE and not one.is_held}
-    if absent := [name for name in names if name not in present]:
-        # A member that was outside the last group has no newer writes, unless it took over while these were off.
-        is_whole_group = all(one.last_view and set(one.last_view) <= present.keys() for one in present.values())
-        if len(present) < 2 or not is_whole_group or not any(one.was_running for one in present.values()):
-            return Decision(Action.WAIT, f"the group cannot restart without {', '.join(absent)}")
-    newest = max((present[name] for name in names if name in present), key=lambda one: one.recency)
-    emptied = [one.name for one in present.values() if not one.transactions and not one.is_dr]
-    if emptied and len(newest.last_view) > 1:
-        return Decision(Action.WAIT, f"{emptied[0]} has lost its data, and may have had the newest writes")
+    everyone = {**peers, own.name: own}
+    offline = [everyone[name] for name in names if name in everyone and everyone[name].state == OFFLINE]
+    present = [one for one in offline if not one.is_held]
+    # After a boot, a permit may be that of a snapshot. It then counts only if all copies can be compared.
+    is_compared = len(offline) == len(names)
+    starters = [
+        one
+        for one in present
+        if one.has_taken_over
+        and not one.is_reverted
+        and (one.was_running or (is_compared and all(one.recency >= other.recency for other in offline)))
+    ]
+    if not starters and (obstacle := _find_restart_obstacle(present, names)):
+        return Decision(Action.WAIT, obstacle)
+    newest = max(starters or present, key=lambda one: one.recency)
     return Decision(Action.START_GROUP) if newest is own else Decision(Action.WAIT, f"{newest.name} restarts the group")
+
+
+def _find_restart_obstacle(present: list[MemberStatus], names: list[str]) -> str:
+    """Return why the newest of these members may lack acknowledged writes, or ""."""
+    here = {one.name for one in present}
+    if absent := [name for name in names if name not in here]:
+        # A member that was outside the last group has no newer writes, unless it took over while these were off.
+        is_whole_group = all(one.last_view and set(one.last_view) <= here for one in present)
+        # A member that left early cannot tell who went on without it, and a reverted one has forgotten.
+        is_last_group = all(one.is_unbroken for one in present) or any(
+            one.is_unbroken and one.saw_group_end and set(one.last_view) == here for one in present
+        )
+        if len(present) < 2 or not is_whole_group or not is_last_group:
+            return f"the group cannot restart without {', '.join(absent)}"
+    newest = max(present, key=lambda one: one.recency)
+    if len(newest.last_view) > 1 or (newest.last_view and newest.is_reverted):
+        for one in present:
+            if (one.is_reverted or not one.transactions) and (not one.is_dr or AT_DR in one.permits):
+                return f"{one.name} has lost data, and may have had the newest writes"
+    return ""

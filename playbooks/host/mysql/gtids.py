@@ -22,15 +22,16 @@ def subtract_gtids(text: str, other: str) -> str:
     """Return the transactions of `text` that are not in `other`; "" if it has them all."""
     removed, parts = parse_gtids(other), []
     for source, ranges in sorted(parse_gtids(text).items()):
-        left, done = [], 0
+        left: list[tuple[int, int]] = []
+        done = 0
         for first, last in sorted(ranges):
             start = max(first, done + 1)
             for low, high in (*sorted(removed.get(source, ())), (last + 1, last + 1)):
                 if start <= (end := min(last, low - 1)):
-                    left.append(f"{start}-{end}")
+                    left.append((left.pop()[0] if left and left[-1][1] + 1 == start else start, end))
                 start = max(start, high + 1)
             done = max(done, last)
-        parts += [":".join((source, *left))] if left else []
+        parts += [":".join((source, *(f"{first}-{last}" for first, last in left)))] if left else []
     return ",".join(parts)
 
 

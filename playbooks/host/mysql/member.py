@@ -3,37 +3,24 @@
 from __future__ import annotations
 
 import json
-import shutil
 import socket
-import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pymysql
 
-from playbooks.host.mysql.group import OFFLINE, MemberStatus
-from playbooks.host.mysql.gtids import count_gtids, create_group_name, subtract_gtids
-from playbooks.host.mysql.server import Server, build_command, run_program
-from playbooks.host.mysql.settings import (
-    DATA,
-    DIVERGED,
-    GROUP_PORT,
-    PORT,
-    RUNTIME,
-    STATE,
-    STATUS_PORT,
-    Settings,
-    read_record,
-    write_record,
-)
+from playbooks.host.mysql.commit_time import record_commit_time
+from playbooks.host.mysql.diverged import save_transactions
+from playbooks.host.mysql.group import OFFLINE, MemberStatus, Peers
+from playbooks.host.mysql.gtids import create_group_name, subtract_gtids
+from playbooks.host.mysql.records import ONCE_EXECUTED, WAS_RUNNING
+from playbooks.host.mysql.server import Server, run_program
+from playbooks.host.mysql.settings import GROUP_PORT, PORT, RECOVERY_USER, RUNTIME, STATUS_PORT, Settings
 from playbooks.host.status_http import fetch_status
 
-LAST_VIEW, PERMITS, HOLD, SAVED = (STATE / f"{name}.json" for name in ("last-view", "permits", "hold", "saved"))
-WAS_RUNNING = RUNTIME / "was-running"
 LOCK = RUNTIME / "membership.lock"
 """Keeps the agent and the command from changing the membership at the same time."""
-RECOVERY_USER = "govcloud_recovery"
 PEER_TIMEOUT_S = 1.5
 HANDOVER_WAIT_S = 5
 """How long a switchover waits for open transactions before it ends their sessions."""
@@ -42,9 +29,7 @@ READ_MEMBERS = "SELECT member_host, member_state, member_role FROM performance_s
 READ_SERVER = """SELECT @@super_read_only, @@offline_mode, @@gtid_executed, @@gtid_purged, @@version, group_name,
     received_transaction_set,
     (SELECT MAX(TIMESTAMPDIFF(SECOND, applying_transaction_original_commit_timestamp, NOW(6)))
-        FROM performance_schema.replication_applier_status_by_worker WHERE applying_transaction <> ''),
-    (SELECT UNIX_TIMESTAMP(MAX(last_applied_transaction_original_commit_timestamp))
-        FROM performance_schema.replication_applier_status_by_worker WHERE last_applied_transaction <> '')
+        FROM performance_schema.replication_applier_status_by_worker WHERE applying_transaction <> '')
     FROM (SELECT 1) AS one LEFT JOIN performance_schema.replication_connection_status
     ON channel_name = 'group_replication_applier'"""
 
@@ -53,7 +38,7 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
     """Return the fields of MemberStatus that MySQL reports, and whether it admits clients."""
     names = {address: name for name, address in settings.members.items()}
     rows = [(names.get(host, host), state, role) for host, state, role in server.run(READ_MEMBERS)]
-    is_read_only, is_closed, executed, purged, version, group, received, lag, applied_at = server.run(READ_SERVER)[0]
+    is_read_only, is_closed, executed, purged, version, group, received, lag = server.run(READ_SERVER)[0]
     members = {name: state for name, state, _ in rows if name}
     return {
         "state": members.get(settings.name, OFFLINE),
@@ -66,7 +51,6 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
         "purged": subtract_gtids(purged, ""),
         "version": version,
         "lag_s": max(0, lag or 0),
-        "applied_at": float(applied_at or 0),
     }, not is_closed
 
 
@@ -96,10 +80,11 @@ def set_group_route(address: str, *, is_blocked: bool) -> None:
         run_program(["ip", "rule", "add" if is_blocked else "delete", *rule, "prohibit"], "route")
 
 
-def start_group(server: Server, own: MemberStatus) -> None:
+def start_group(server: Server, own: MemberStatus, peers: Peers) -> None:
+    """Start a group whose epoch is later than any that a member knows, even if this host's clock is behind."""
     server.run("SET GLOBAL group_replication_bootstrap_group = ON")
     try:
-        _start_replication(server, create_group_name(own.transactions))
+        _start_replication(server, create_group_name(",".join(one.transactions for one in (own, *peers.values()))))
     finally:
         server.run("SET GLOBAL group_replication_bootstrap_group = OFF")
 
@@ -134,8 +119,10 @@ def hand_over(server: Server, address: str) -> None:
 def copy_from(server: Server, settings: Settings, own: MemberStatus, primary: MemberStatus) -> None:
     """Save the transactions that the primary lacks, and replace this server's data with a copy. The server restarts."""
     server.run("SET GLOBAL offline_mode = ON")
-    if extra := subtract_gtids(own.transactions, primary.transactions):
-        _save_transactions(server, own, extra)
+    save_transactions(server, own, primary)
+    record_commit_time(primary)
+    for record in (WAS_RUNNING, ONCE_EXECUTED):
+        record.unlink(missing_ok=True)
     address = settings.members[primary.name]
     server.run("SET GLOBAL clone_valid_donor_list = %s", f"{address}:{PORT}")
     server.run("SET GLOBAL super_read_only = OFF")
@@ -145,24 +132,3 @@ def copy_from(server: Server, settings: Settings, own: MemberStatus, primary: Me
         if error.args[0] not in {RESTART_FAILED, CONNECTION_LOST}:
             server.run("SET GLOBAL super_read_only = ON")
             raise
-
-
-def _save_transactions(server: Server, own: MemberStatus, extra: str) -> None:
-    saved = read_record(SAVED, [])
-    if any(one["gtids"] == extra for one in saved):
-        return
-    DIVERGED.mkdir(mode=0o700, exist_ok=True)
-    shutil.chown(DIVERGED, "mysql")
-    path, unapplied = (
-        DIVERGED / f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.sql",
-        subtract_gtids(extra, own.executed),
-    )
-    with path.open("wb") as file:
-        for pattern, gtids in (("binlog", subtract_gtids(extra, unapplied)), ("relay-*_applier", unapplied)):
-            if gtids and (logs := sorted(map(str, DATA.glob(f"{pattern}.[0-9]*")))):
-                argv = build_command("mysqlbinlog", "--verbose", "--force-if-open", f"--include-gtids={gtids}", *logs)
-                run_program(argv, "save", file)
-    if subtract_gtids(extra, own.purged) != extra:  # the logs no longer have them all
-        server.run("CLONE LOCAL DATA DIRECTORY = %s", str(path.with_suffix(".data")))
-    run_program(["sync", "--file-system", str(path)], "save")
-    write_record(SAVED, [*saved, {"path": str(path), "gtids": extra, "transactions": count_gtids(extra)}])

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import json
+import shutil
 import time
 from collections.abc import Iterator, Mapping
 
 from playbooks.host.files import replace_text
 from playbooks.host.mysql.accounts import DatabaseSize
+from playbooks.host.mysql.diverged import measure_needed_space
 from playbooks.host.mysql.group import ONLINE, MemberStatus
-from playbooks.host.mysql.settings import Settings
+from playbooks.host.mysql.settings import HOME, Settings
 from playbooks.host.paths import METRICS_FOLDER
 
 
@@ -27,6 +30,10 @@ def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, Datab
         **({"backup_timestamp_seconds": own.backup.get("until", 0)} if settings.backup else {}),
     }
     yield from (f"govcloud_mysql_{name} {float(value):.0f}\n" for name, value in values.items())
+    for one in own.saved:
+        yield f"govcloud_diverged_transactions{{path={json.dumps(one['path'])}}} {one['transactions']}\n"
+    yield f"govcloud_diverged_space_needed_bytes {measure_needed_space()}\n"
+    yield f"govcloud_diverged_space_free_bytes {shutil.disk_usage(HOME).free}\n"
     for index, name in enumerate(("size_bytes", "limit_bytes", "over_limit")):
         for database, size in sizes.items():
             if (value := size[index]) is not None:

@@ -19,6 +19,7 @@ SOCKET = Path("/run/mysql/mysql.sock")
 """Only root and the server may enter its directory, so the account root@localhost needs no password."""
 STATE, RUNTIME = Path("/var/lib/govcloud/mysql"), Path("/run/govcloud-mysql")
 UNIT, AGENT_UNIT = "govcloud-mysql.service", "govcloud-mysql-agent.service"
+RECOVERY_USER = "govcloud_recovery"
 PORT, GROUP_PORT, STATUS_PORT, CHECK_PORT = 3306, 33061, 8008, 8009
 
 

@@ -20,6 +20,7 @@ from playbooks.host.mysql.group import (
 
 NAMES = ["north", "south", "away"]
 OLD, NEW = "00000001-0000-4000-8000-000000000000", "00000002-0000-4000-8000-000000000000"
+RUNNING = {"was_running": True}
 
 
 def build_offline(name, gtids=f"{OLD}:1-10", view=NAMES, **fields):
@@ -102,11 +103,19 @@ def test_the_member_with_the_newest_data_restarts_the_group() -> None:
 
 
 @pytest.mark.parametrize(
-    ("view", "was_running", "starters"), [(NAMES, True, []), (NAMES[:2], False, []), (NAMES[:2], True, ["north"])]
+    ("view", "north", "south", "starters"),
+    [
+        (NAMES, RUNNING, RUNNING, []),
+        (NAMES[:2], {}, {}, []),
+        (NAMES[:2], RUNNING, RUNNING, ["north"]),
+        (NAMES[:2], {}, RUNNING, []),
+        (NAMES[:2], {}, {**RUNNING, "saw_group_end": True}, ["north"]),
+    ],
 )
-def test_two_members_restart_only_if_the_third_can_have_nothing_newer(view, was_running, starters) -> None:
-    """It may have been in their group, or have taken over while their hosts were off."""
-    assert list_starters(*(build_offline(name, view=view, was_running=was_running) for name in NAMES[:2])) == starters
+def test_two_members_restart_only_if_the_third_can_have_nothing_newer(view, north, south, starters) -> None:
+    """It may have been in their group, have taken over while they were off, or have gone on with a reverted one."""
+    members = build_offline("north", view=view, **north), build_offline("south", view=view, **south)
+    assert list_starters(*members) == starters
 
 
 def test_a_held_or_emptied_member_blocks_the_restart() -> None:
@@ -118,8 +127,33 @@ def test_a_held_or_emptied_member_blocks_the_restart() -> None:
 
 def test_a_survivor_restarts_alone_only_until_another_member_has_joined_it() -> None:
     """Afterwards that member may have gone on with the third."""
-    assert list_starters(build_offline("away", view=["away"], permits=[ALONE, AT_DR])) == ["away"]
-    assert list_starters(build_offline("away", view=["away", "north"], permits=[ALONE, AT_DR])) == []
+    assert list_starters(build_offline("away", view=["away"], permits=[ALONE, AT_DR], **RUNNING)) == ["away"]
+    assert list_starters(build_offline("away", view=["away", "north"], permits=[ALONE, AT_DR], **RUNNING)) == []
+
+
+def test_after_a_boot_a_permit_counts_only_if_no_member_has_newer_data() -> None:
+    """The host may have come back from a snapshot, which has the permit of that time."""
+    survivor = build_offline("away", f"{OLD}:1-10,{NEW}:1-5", ["away"], permits=[ALONE, AT_DR])
+    north, south = (build_offline(name, is_held=True) for name in NAMES[:2])
+    assert list_starters(survivor, north, south) == ["away"]
+    assert list_starters(survivor, north) == []
+    assert list_starters(survivor, north, build_offline("south", f"{OLD}:1-10,{NEW}:1-6", is_held=True)) == []
+
+
+def test_a_primary_that_was_left_alone_gives_way_to_newer_data() -> None:
+    """Otherwise the newer member could never join it."""
+    alone = build_online("south", "south", ["south"])
+    assert decide_all(alone, build_offline("north", f"{OLD}:1-12")) == {"south": Action.LEAVE, "north": Action.WAIT}
+    assert decide_all(alone, build_offline("north")) == {"south": Action.WAIT, "north": Action.JOIN}
+
+
+@pytest.mark.parametrize(
+    ("group", "applied_at", "action"), [(NEW, 90, Action.WAIT), (NEW, 110, Action.COPY), (OLD, 90, Action.COPY)]
+)
+def test_a_member_with_newer_writes_rejoins_once_the_primary_cannot_get_them(group, applied_at, action) -> None:
+    """A primary with a full volume may still commit them. The copy begins by saving them."""
+    primary = build_online("away", "away", ["away"], f"{group}:1-5", group, is_serving=True, applied_at=applied_at)
+    assert decide(build_offline("north", f"{NEW}:1-9", applied_at=100), {"away": primary}, NAMES).action is action
 
 
 @pytest.mark.parametrize(
