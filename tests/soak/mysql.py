@@ -17,6 +17,7 @@ from tests.soak.cluster import Roles, require, wait_for, wait_for_roles
 from tests.soak.jobs import JOB_TIMEOUT_S, READER_PAUSE_S, HeavyJobs
 from tests.soak.load import Load, LoadOptions
 from tests.soak.mysql_city import CLIENT, SYSBENCH_ROWS, MysqlCity, MysqlSession, Sysbench, run_sysbench
+from tests.soak.reverted_volume import ServerFiles, locate_server
 from tests.soak.scaling import TIMEOUT_S
 from tests.soak.schedule import PRIMARY, STANDBY, FaultTargets
 
@@ -133,6 +134,11 @@ def _delete_saved_transactions(city: MysqlCity) -> list[str]:
 def _survey_targets(city: MysqlCity, roles: Roles) -> FaultTargets:
     paused = dict.fromkeys((PRIMARY, STANDBY), ("govcloud-mysql-agent", "govcloud-mysql"))
     return replace(faults.survey_targets.dispatch(LabCity)(city, roles), paused=paused, does_supervisor_elect=False)
+
+
+@locate_server.register
+def _locate_server(city: MysqlCity) -> ServerFiles:
+    return ServerFiles("govcloud-mysql", "/var/lib/mysql/data /var/lib/govcloud/mysql", "govcloud-mysql-agent")
 
 
 class MysqlJobs(HeavyJobs):

@@ -22,7 +22,8 @@ from tests.soak.evidence import save_evidence
 from tests.soak.faults import FaultRound, survey_targets
 from tests.soak.jobs import HeavyJobs
 from tests.soak.load import READY_TIMEOUT_S, Load
-from tests.soak.schedule import NEW_PRIMARY, TENANT_ACCIDENT, FaultTargets, PlannedFault, draw_round
+from tests.soak.reverted_volume import play_reverted_volume
+from tests.soak.schedule import NEW_PRIMARY, TENANT_ACCIDENT, VOLUME_REVERT, FaultTargets, PlannedFault, draw_round
 from tests.soak.second_failure import play_second_failure
 
 LEAD_IN_S = 2.0
@@ -142,6 +143,8 @@ def run_round(
             started_at = time.monotonic()
             if result.is_second_failure:
                 play_second_failure(load, played, before, faults)
+            elif faults[0].kind == VOLUME_REVERT:
+                play_reverted_volume(load, played, before, faults[0])
             else:
                 played.play(faults)
         result.kinds, healed_at = [fault.kind for fault in played.injected], time.monotonic()

@@ -11,7 +11,9 @@ from tests.soak.schedule import (
     PRIMARY,
     SECOND_FAILURE,
     STANDBY,
+    STANDBY_LATE,
     TENANT_ACCIDENT,
+    VOLUME_REVERT,
     WEIGHTS,
     FaultTargets,
     draw_round,
@@ -39,7 +41,7 @@ def test_every_kind_and_every_process_is_drawn() -> None:
     """PostgreSQL is killed and frozen, but only units are stopped."""
     assert {fault.kind for fault in FAULTS} == set(WEIGHTS) - {SECOND_FAILURE}
     assert {fault.unit for fault in FAULTS} == {
-        *("", "etcd", "haproxy", "pdns", "inbound", "outbound", *DATABASE_UNITS, *TARGETS.accidents),
+        *("", "etcd", "haproxy", "pdns", "inbound", "outbound", STANDBY_LATE, *DATABASE_UNITS, *TARGETS.accidents),
         *(*PAUSED_PROCESSES[PRIMARY], *PAUSED_PROCESSES[STANDBY]),
     }
     assert {one.kind for one in FAULTS if one.unit == POSTGRES} == {"process-kill", "process-freeze", "process-pause"}
@@ -62,6 +64,14 @@ def test_second_failures_can_be_selected_and_left_out() -> None:
 def test_tenant_accident_has_its_round_to_itself() -> None:
     """Otherwise a pause of the other tenant could not be blamed on it."""
     assert {len(faults) for faults in ROUNDS if any(one.kind == TENANT_ACCIDENT for one in faults)} == {1}
+
+
+def test_three_rounds_of_reverted_volumes_cover_every_case() -> None:
+    """Each is alone in its round, because a second fault could destroy the only other copy of a write."""
+    rounds = [draw_round(1, number, TARGETS, [VOLUME_REVERT]) for number in (1, 2, 3)]
+    cases = [(*fault.targets, fault.unit) for (fault,) in rounds]
+    assert cases == [(PRIMARY, STANDBY_LATE), (STANDBY, ""), (PRIMARY, "")]
+    assert {len(faults) for faults in ROUNDS if any(one.kind == VOLUME_REVERT for one in faults)} == {1}
 
 
 def test_faults_come_singly_and_overlapping() -> None:
