@@ -18,10 +18,10 @@ from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import get_operator_names
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
-from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, is_dr_ahead
+from dr_drills.failover.observe.loss import DataLossEstimate
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
-from health.probes.http_client import ProbeClient
+from topology.planning.candidates import LOSSY_PLANS
 from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, Tristate
 from topology.planning.recovery import ServiceDiagnosis, choose_planned_move, diagnose_service, find_primary_site
 from topology.planning.steps import PlanKind
@@ -35,15 +35,23 @@ class RecoveryAssessment:
     """The diagnosis of each database service, and the next recovery plan.
 
     `planned` covers all services that need the same plan as the worst affected one. `loss` estimates the data that it
-    loses, and `approvers` lists who may approve it as the second person. For a forced failover, `dr_ahead` says by
-    service whether the DR replica has more than the standby to be promoted.
+    loses, and `approvers` lists who may approve it as the second person. `states` has the observed copies of the data.
     """
 
     diagnoses: Mapping[str, ServiceDiagnosis]
     planned: PlannedDrill | None = None
     loss: DataLossEstimate | None = None
     approvers: tuple[str, ...] = ()
-    dr_ahead: Mapping[str, Tristate] = field(default_factory=dict)
+    states: Mapping[str, ClusterState] = field(default_factory=dict)
+
+    @property
+    def dr_ahead(self) -> dict[str, Tristate]:
+        """For a forced failover, whether each service's DR replica has more than the copy to be promoted."""
+        if not (self.planned and self.is_forced_failover):
+            return {}
+        to = self.planned.resolved.courses[0].case.to
+        states = {name: self.states[name] for name in self.planned.resolved.services if self.states[name].dr}
+        return {name: state.is_newer(state.dr, to) for name, state in states.items()}
 
     @property
     def is_forced_failover(self) -> bool:
@@ -77,7 +85,7 @@ def plan_recovery(
     diagnoses = {name: diagnose_service(state, to, partial(is_needed, name)) for name, state in states.items()}
     plans = {name: diagnosis.plan for name, diagnosis in diagnoses.items() if diagnosis.plan}
     if not plans:
-        return RecoveryAssessment(diagnoses)
+        return RecoveryAssessment(diagnoses, states=states)
     # A forced failover waits for an approval, which must not delay the failover of another database.
     order = {
         name: (diagnoses[name].impact.served is Tristate.YES, plan.kind is PlanKind.FORCED_FAILOVER)
@@ -88,15 +96,9 @@ def plan_recovery(
         name for name, diagnosis in plans.items() if (diagnosis.kind, diagnosis.case) == (first.kind, first.case)
     )
     planned = _plan_request(connection, states, same, PlanRequest(first.kind, first.case))
-    is_forced, site = first.kind is PlanKind.FORCED_FAILOVER, first.case.to
-    loss = _estimate_data_loss(connection, same, site) if is_forced or first.kind is PlanKind.CITY_FAILOVER else None
-    return RecoveryAssessment(
-        diagnoses,
-        planned,
-        loss,
-        _list_approvers(connection) if planned.needs_second_person else (),
-        _compare_with_dr(connection, same, site) if is_forced else {},
-    )
+    loss = _estimate_data_loss(connection, same, first.case.to) if first.kind in LOSSY_PLANS else None
+    approvers = _list_approvers(connection) if planned.needs_second_person else ()
+    return RecoveryAssessment(diagnoses, planned, loss, approvers, states)
 
 
 def plan_switchover(
@@ -205,11 +207,6 @@ def _plan_request(
 
 def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
     return build_database_driver(connection).estimate_data_loss(services, site)
-
-
-def _compare_with_dr(connection: CloudConnection, services: tuple[str, ...], site: str) -> dict[str, Tristate]:
-    client, databases = ProbeClient(connection.credentials, QUERY_TIMEOUT_S), connection.observer.databases
-    return {name: is_dr_ahead(databases[name], site, client) for name in services if databases[name].dr}
 
 
 def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:

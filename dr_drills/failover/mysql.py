@@ -35,8 +35,10 @@ COMMAND_TIMEOUT_S, WRITE_TIMEOUT_S = 90.0, 5.0
 HELD_TEXT = Text("MySQL is kept out of every group", "MySQL 已被禁止加入任何组")
 VERB_BY_RULE = {
     **dict.fromkeys((group_rules.SWITCH.id, group_rules.SWITCH_TO_DR.id, group_rules.SWITCH_BACK.id), "become-primary"),
-    **dict.fromkeys((group_rules.TAKE_OVER.id, group_rules.TAKE_OVER_AT_DR.id), "take-over"),
-    **dict.fromkeys((group_rules.RELEASE.id, group_rules.REJOIN.id), "release"),
+    **dict.fromkeys(
+        (group_rules.TAKE_OVER.id, group_rules.TAKE_OVER_AT_DR.id, group_rules.FORCE_MEMBER.id), "take-over"
+    ),
+    **dict.fromkeys((group_rules.RELEASE.id, group_rules.REJOIN.id, group_rules.RELEASE_HELD.id), "release"),
 }
 """The action of the host's command that performs a step at its target."""
 

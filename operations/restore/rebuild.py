@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
-from dr_drills.failover.actions.route import WRITE_ROUTE_SCRIPTS
+from dr_drills.failover.actions.route import build_route_command
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, STOP_SECONDS
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
@@ -242,9 +242,9 @@ def _replace_cluster_data(service: RestoreService, source: RebuildSource, kept: 
     _run_restore_tool(service, hosts[0], "install")
     service.note(Text(f"{hosts[0]}: starting as primary", f"{hosts[0]}：正在启动为主库"))
     for proxy in fleet.running(Component.PROXY):
-        # A proxy has one route setting for all its databases, and the others may have their primary at the DR site.
-        if set(proxy.proxy.services) == {service.name}:
-            run(proxy.name, ("sh", "-c", WRITE_ROUTE_SCRIPTS[ClusterSide.CITY]), QUERY_TIMEOUT_S)
+        if service.name in proxy.proxy.services:  # The proxy's other databases may have their primary at the DR site.
+            alone = len(proxy.proxy.services) > 1
+            run(proxy.name, build_route_command(service.name, ClusterSide.CITY, alone=alone), QUERY_TIMEOUT_S)
     run(hosts[0], ("sh", "-c", START_SCRIPT), STOP_SECONDS)
     run(hosts[0], (f"{TOOLS_DIR}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
 

@@ -87,35 +87,6 @@ AWAIT_LEASE = StepRule(
         "旧主库在租约到期前自行降级，随后由同步备库取得租约",
     ),
 )
-STOP_NEWEST = replace(
-    PROVE_OFF,
-    id="stop-newest",
-    kinds=StepRule.kinds,
-    guard=predicates.only_outdated_standby_runs,
-    done=predicates.any_of(predicates.is_off, predicates.holds_lease),
-    reason=Text(
-        "the last primary needs no standby to acknowledge a write, so it must be off before another is promoted",
-        "上一个主库无需备库即可确认写入：提升其他节点之前，必须证明其已停止",
-    ),
-)
-FORCE_PROMOTION = StepRule(
-    id="force-promotion",
-    action=StepAction.FORCE_PROMOTION,
-    targets=target_new_primary,
-    guard=predicates.all_of(
-        predicates.lost_are_off, predicates.city_lease_is_authoritative, predicates.only_outdated_standby_runs
-    ),
-    done=predicates.new_primary_is_promoted,
-    expect=expect_new_primary,
-    undo=UndoPolicy.PERSON,
-    consent=RequiredApproval.SECOND_PERSON,
-    predicted_s=4.0,
-    timeout_s=60.0,
-    reason=Text(
-        "acknowledged writes that this standby lacks are lost; a server that still has them saves them when it rejoins",
-        "该备库没有的已确认写入会丢失；仍存有这些写入的服务器在重新加入时会先将其保存",
-    ),
-)
 
 
 def expect_etcd_forced(state: ClusterState, context: PlanContext, _target: str) -> ClusterState:
@@ -296,7 +267,6 @@ START_STOPPED = replace(
 SWITCHOVER = (build_preparation(predicates.holds_lease), SWITCH, group.SWITCH, VERIFY_WRITE, AWAIT_SYNC_STANDBY)
 FAILOVER = (FENCE, RELEASE_LEASE, group.AWAIT_ELECTION, VERIFY_WRITE)
 FAILOVER_BY_LEASE = (group.AWAIT_ELECTION, AWAIT_LEASE, VERIFY_WRITE)
-FORCED_FAILOVER = (STOP_NEWEST, FORCE_PROMOTION, group.AWAIT_ELECTION, VERIFY_WRITE)
 REPROTECT = (UNFENCE, group.UNFENCE_MEMBER, AWAIT_SYNC_STANDBY)
 TAKEOVER = (PROVE_OFF, FENCE, FORCE_ETCD, TAKE_LEASE, group.TAKE_OVER, VERIFY_WRITE)
 RESTART = (UNFENCE_WITHOUT_TAKEOVER, group.UNFENCE_UNCHANGED, START_STOPPED, group.RELEASE)

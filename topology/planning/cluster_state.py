@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 from enum import StrEnum
 
 
@@ -43,6 +44,7 @@ class ClusterSide(StrEnum):
 
 NO_SITE = ""
 UNKNOWN_SITE = "?"
+EMPTY_RANK = (0, 0)
 
 
 @dataclass(frozen=True)
@@ -72,6 +74,25 @@ class ObservedNode:
 
 
 @dataclass(frozen=True)
+class DataCopy:
+    """What a database server that responds says about its data.
+
+    Attributes:
+        rank: Highest for the newest history, EMPTY_RANK without data, and None while the data cannot be read.
+        position: The end of its history, in the notation of its engine.
+        committed_at: When its last transaction was committed, if it knows that.
+        surplus: How much it has that the copy at each other site lacks, in `unit`. Sites are left out if unknown.
+    """
+
+    host: str
+    rank: tuple[int, int] | None = None
+    position: str = ""
+    committed_at: datetime | None = None
+    surplus: Mapping[str, int] = field(default_factory=dict)
+    unit: str = "bytes"
+
+
+@dataclass(frozen=True)
 class ClusterState:
     """The observed state of one database service, from which recovery plans are built.
 
@@ -90,7 +111,8 @@ class ClusterState:
         prepared: The site to which a switchover has been prepared.
         lost_saved: Whether this run saved the writes that the survivor of a takeover lacks, or found none.
         holder_host: The host that holds the city cluster's leader lease, if one is known to.
-        outdated: While the lease is vacant, the active sites that may not take it because they may lack writes.
+        outdated: While there is no primary, the sites that cannot be elected because they may lack writes.
+        data_copies: The data at each site whose database server responds.
         kind: The service's kind, which selects the steps of its plans.
     """
 
@@ -114,6 +136,30 @@ class ClusterState:
     holder_host: str = ""
     outdated: frozenset[str] = frozenset()
     kind: str = "postgresql"
+    data_copies: Mapping[str, DataCopy] = field(default_factory=dict)
+
+    @property
+    def database_sites(self) -> tuple[str, ...]:
+        return (*self.city, self.dr) if self.dr else self.city
+
+    def rank_copy(self, site: str) -> tuple[int, int]:
+        """Return a key that is highest for the site with the newest data, and lowest if none can be read there."""
+        return (self.data_copies[site].rank if site in self.data_copies else None) or EMPTY_RANK
+
+    def is_newer(self, site: str, other: str) -> Tristate:
+        """Return whether a site has a newer history than another; unknown unless both can be read."""
+        own, theirs = (self.data_copies[name].rank if name in self.data_copies else None for name in (site, other))
+        return to_tristate(own > theirs if own and theirs else None)
+
+    def is_empty(self, site: str) -> bool:
+        return site in self.data_copies and self.data_copies[site].rank == EMPTY_RANK
+
+    def has_promotable_copy(self, site: str) -> bool:
+        """Return whether a site has data that can be read. A simulated state has only the roles to show that."""
+        role = self.nodes[site].role
+        if self.data_copies:
+            return role is not NodeRole.PRIMARY and self.rank_copy(site) != EMPTY_RANK
+        return role in {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}
 
     def following(self, side: ClusterSide) -> Tristate:
         """Return whether the given Patroni cluster (main or DR) replicates from the other. Normally only DR does."""

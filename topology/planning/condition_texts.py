@@ -23,9 +23,8 @@ CONDITION_TEXTS: dict[Condition, Text] = {
     predicates.lease_is_known: Text("the holder of the lease is known", "租约持有者已知"),
     predicates.lease_is_held_by_lost: Text("no surviving site holds the lease", "幸存中心未持有租约"),
     predicates.was_sync_standby: Text("{to} has a synchronous standby", "{to} 有同步备库"),
-    predicates.only_outdated_standby_runs: Text(
-        "there is no primary, and only an outdated standby at {to} is running",
-        "没有主库，且只有 {to} 数据落后的备库在运行",
+    predicates.needs_forced_promotion: Text(
+        "no primary can be elected, and {to} has a copy of the data", "无法选出主库，且 {to} 存有数据副本"
     ),
     predicates.new_primary_is_promoted: Text("the primary is at {to}", "主库位于 {to}"),
     predicates.no_site_took_over: Text("no site has taken over", "没有中心已接管"),

@@ -6,10 +6,11 @@ from dataclasses import replace
 
 from govcloud.text import Text
 from topology.planning import predicates
-from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, NodeRole, Tristate
+from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.shared_rules import (
     GROUP_KINDS,
     UNFENCE,
+    expect_chosen_primary,
     expect_new_primary,
     target_dr_site,
     target_lost_sites,
@@ -26,11 +27,6 @@ def _expect_city_primary(state: ClusterState, context: PlanContext, target: str)
         replicas[state.dr] = NodeRole.STANDBY_LEADER
     demoted = state.with_nodes(replicas).with_follows(ClusterSide.DR, Tristate.YES)
     return expect_new_primary(demoted, context, target)
-
-
-def _expect_dr_primary(state: ClusterState, _context: PlanContext, _target: str) -> ClusterState:
-    promoted = state.with_follows(ClusterSide.DR, Tristate.NO).with_nodes({state.dr: NodeRole.PRIMARY})
-    return replace(promoted, holder=NO_SITE, writes=Tristate.UNKNOWN)
 
 
 def _expect_joined(state: ClusterState, _context: PlanContext, target: str) -> ClusterState:
@@ -61,7 +57,7 @@ SWITCH_TO_DR = replace(
     action=StepAction.PROMOTE_DR,
     targets=target_dr_site,
     done=predicates.dr_has_primary,
-    expect=_expect_dr_primary,
+    expect=expect_chosen_primary,
 )
 SWITCH_BACK = replace(
     SWITCH,
@@ -102,7 +98,19 @@ TAKE_OVER_AT_DR = replace(
     targets=target_dr_site,
     guard=predicates.all_of(*_MAY_TAKE_OVER),
     done=predicates.dr_has_primary,
-    expect=_expect_dr_primary,
+    expect=expect_chosen_primary,
+)
+FORCE_MEMBER = replace(
+    TAKE_OVER,
+    id="force-member",
+    action=StepAction.FORCE_PROMOTION,
+    guard=predicates.all_of(predicates.lost_are_off, predicates.needs_forced_promotion),
+    done=predicates.chosen_copy_is_primary,
+    expect=expect_chosen_primary,
+    reason=Text(
+        "the chosen member starts a new group; the other members save the transactions that it lacks when they rejoin",
+        "所选成员组建新组；其他成员重新加入时，会先保存该成员没有的事务",
+    ),
 )
 UNFENCE_MEMBER = replace(
     UNFENCE,
@@ -140,4 +148,13 @@ REJOIN = replace(
         "the member saves any transactions that the primary lacks, copies what it has missed, and joins the group",
         "该成员先保存主库没有的事务，再复制其缺少的数据并加入组",
     ),
+)
+RELEASE_HELD = replace(
+    REJOIN,
+    id="release-held",
+    guard=predicates.has_primary,
+    done=predicates.negate(predicates.is_off),
+    targets=lambda state, context: tuple(site for site in context.lost if site in state.data_copies),
+    predicted_s=2.0,
+    timeout_s=60.0,
 )

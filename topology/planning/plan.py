@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from topology.planning import city_rules, dr_rules
+from topology.planning import city_rules, dr_rules, forced_rules
 from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.condition_texts import describe_unmet_conditions
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, StepRule
@@ -13,7 +13,7 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
     PlanKind.SWITCHOVER: city_rules.SWITCHOVER,
     PlanKind.FAILOVER: city_rules.FAILOVER,
     PlanKind.FAILOVER_BY_LEASE: city_rules.FAILOVER_BY_LEASE,
-    PlanKind.FORCED_FAILOVER: city_rules.FORCED_FAILOVER,
+    PlanKind.FORCED_FAILOVER: forced_rules.FORCED_FAILOVER,
     PlanKind.REPROTECT: city_rules.REPROTECT,
     PlanKind.TAKEOVER: city_rules.TAKEOVER,
     PlanKind.TAKE_BACK: city_rules.TAKE_BACK,

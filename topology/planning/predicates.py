@@ -108,14 +108,20 @@ def lease_is_held_by_lost(state: ClusterState, context: PlanContext, _target: st
     return to_tristate(state.holder in (*context.lost, NO_SITE))
 
 
-def only_outdated_standby_runs(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
-    """Return whether no election can succeed: the new primary's site is outdated, and no eligible node is running."""
+def needs_forced_promotion(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
+    """Return whether no election can succeed, while the new primary's site has a copy that could be promoted."""
     eligible = (state.nodes[site].role for site in state.city if site not in state.outdated)
+    is_vacant = state.holder == NO_SITE and state.following(ClusterSide.CITY) is Tristate.NO
     return to_tristate(
-        context.to in state.outdated
-        and state.nodes[context.to].role is NodeRole.STANDBY
+        (context.to in state.outdated or (context.to == state.dr and is_vacant))
+        and state.has_promotable_copy(context.to)
         and all(role in {NodeRole.UNKNOWN, NodeRole.STOPPED} for role in eligible)
     )
+
+
+def chosen_copy_is_primary(state: ClusterState, context: PlanContext, target: str) -> Tristate:
+    """Return whether the new primary has been promoted, be it at an active site or at the DR site."""
+    return (dr_has_primary if context.to == state.dr else new_primary_is_promoted)(state, context, target)
 
 
 def new_primary_is_promoted(state: ClusterState, context: PlanContext, _target: str) -> Tristate:

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from govcloud.text import Text
-from topology.planning import predicates
+from topology.planning import candidates, predicates
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.plan import build_plan
 from topology.planning.steps import Condition, Plan, PlanContext, PlanKind, PlanRefusal
 
-ContextCandidates = Callable[[ClusterState], Iterator[PlanContext]]
 _EMPTY_CONTEXT = PlanContext((), "")
 
 
@@ -35,7 +34,7 @@ class DiagnosisRule:
     holds: Callable[[ClusterState], bool]
     problem: Text
     impact: ServiceImpact
-    candidate_plans: tuple[tuple[PlanKind, ContextCandidates], ...] = ()
+    candidate_plans: tuple[candidates.CandidatePlan, ...] = ()
     fix: Text | None = None
 
 
@@ -64,19 +63,19 @@ def diagnose_service(
 ) -> ServiceDiagnosis:
     """Diagnose a database service and choose its recovery plan.
 
-    `to` is the preferred site for the new primary. `is_needed` can rule out a plan by what the state does not show.
+    A plan that may lose data starts from the newest copy, unless `to` names another site for the new primary.
+    `is_needed` can rule out a plan by what the state does not show.
     """
     found = next(rule for rule in DIAGNOSIS_RULES if rule.holds(state))
     refused: list[PlanRefusal] = []
-    for kind, cases in found.candidate_plans:
-        for context in sorted(cases(state), key=lambda context: context.to != to):
-            plan = build_plan(kind, state, context)
-            if isinstance(plan, PlanRefusal):
-                refused.append(plan)
-            elif plan.steps and is_needed(kind):
-                return ServiceDiagnosis(
-                    found.id, _fill_site_names(found.problem, state), found.impact, find_primary_site(state), plan
-                )
+    for kind, context in candidates.order_candidates(found.candidate_plans, state, to):
+        plan = build_plan(kind, state, context)
+        if isinstance(plan, PlanRefusal):
+            refused.append(plan)
+        elif plan.steps and is_needed(kind):
+            return ServiceDiagnosis(
+                found.id, _fill_site_names(found.problem, state), found.impact, find_primary_site(state), plan
+            )
     fix = found.fix and _fill_site_names(found.fix, state)
     return ServiceDiagnosis(
         found.id,
@@ -161,7 +160,8 @@ def _lacks_sync_standby(state: ClusterState) -> bool:
     """Return whether the active site that does not host the primary is fenced or has no synchronous standby."""
     return any(
         state.sites[site].fenced is Tristate.YES or not _holds(predicates.is_sync_standby, state, site)
-        for site in _other_city_sites(state, state.holder)
+        for site in state.city
+        if site != state.holder
     )
 
 
@@ -175,43 +175,6 @@ def _dr_follows(state: ClusterState) -> bool:
     return not state.dr or (
         state.nodes[state.dr].role is NodeRole.STANDBY_LEADER and _holds(predicates.dr_follows, state)
     )
-
-
-def _other_city_sites(state: ClusterState, to: str) -> tuple[str, ...]:
-    return tuple(site for site in state.city if site != to)
-
-
-def _city_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    yield from (PlanContext(_other_city_sites(state, to), to) for to in state.city if _are_reachable(state, to))
-
-
-def _forced_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    for context in _city_failover_contexts(state):
-        if predicates.only_outdated_standby_runs(state, context, context.to) is Tristate.YES:
-            yield context
-
-
-def _takeover_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    if state.dr:
-        yield from (PlanContext((*_other_city_sites(state, to), state.dr), to) for to in state.city)
-
-
-def _dr_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    if state.dr:
-        yield PlanContext(state.city, state.dr)
-
-
-def _dr_switchover_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    if state.dr:
-        yield PlanContext((), state.dr)
-
-
-def _failback_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    yield from (PlanContext(state.city, to) for to in state.city)
-
-
-def _restart_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    yield from (PlanContext((*state.city, *filter(None, [state.dr])), to) for to in state.city)
 
 
 _SERVED = ServiceImpact(Tristate.YES, Text("the service is available", "业务正常"))
@@ -234,7 +197,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         lambda state: _dr_has_primary(state) and _are_reachable(state, *state.city),
         Text("the primary is at {dr}, and the active sites are reachable again", "主库位于 {dr}，同城中心已恢复"),
         _BY_DR,
-        ((PlanKind.FAILBACK, _failback_contexts),),
+        (candidates.FAILBACK,),
     ),
     DiagnosisRule(
         "dr-without-entrance",
@@ -243,13 +206,23 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "the primary is at {dr}, but clients are not routed there yet", "主库位于 {dr}，但业务流量尚未路由到该中心"
         ),
         _INTERRUPTED,
-        ((PlanKind.CITY_FAILOVER, _dr_failover_contexts),),
+        (candidates.CITY_FAILOVER,),
     ),
     DiagnosisRule(
         "dr-leads-alone",
         _dr_has_primary,
         Text("the primary is at {dr}; {sites} cannot be reached", "主库位于 {dr}；无法连接 {sites}"),
         _BY_DR,
+    ),
+    DiagnosisRule(
+        "newest-lost",
+        lambda state: any(context.to in state.outdated for context in candidates.list_forced_contexts(state)),
+        Text(
+            "there is no primary, and none can be elected: the surviving copies may lack acknowledged writes",
+            "没有主库，也无法自动选出：幸存的副本可能缺少已确认的写入",
+        ),
+        _INTERRUPTED,
+        (candidates.RESTART, candidates.FORCED_FAILOVER),
     ),
     DiagnosisRule(
         "survivor-stopped-half-way",
@@ -259,7 +232,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "{forced} 正在独自接管，尚未成为主库",
         ),
         _INTERRUPTED,
-        ((PlanKind.TAKEOVER, _takeover_contexts),),
+        (candidates.TAKEOVER,),
     ),
     DiagnosisRule(
         "survivor-leads",
@@ -268,7 +241,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "{forced} took over alone, and the other sites are reachable again", "{forced} 已独自接管，其他中心已恢复"
         ),
         _NO_REDUNDANCY,
-        ((PlanKind.TAKE_BACK, _takeover_contexts),),
+        (candidates.TAKE_BACK,),
     ),
     DiagnosisRule(
         "survivor-alone",
@@ -286,7 +259,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "主库位于 {leader}；为接管而停止或隔离的数据库尚未恢复，而接管并未发生",
         ),
         _NO_REDUNDANCY,
-        ((PlanKind.RESTART, _restart_contexts),),
+        (candidates.RESTART,),
     ),
     DiagnosisRule(
         "without-copy",
@@ -296,7 +269,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "主库位于 {leader}；同城另一中心已隔离或尚未成为同步备库",
         ),
         _NO_REDUNDANCY,
-        ((PlanKind.REPROTECT, _city_failover_contexts), (PlanKind.RESTART, _restart_contexts)),
+        (candidates.REPROTECT, candidates.RESTART),
     ),
     DiagnosisRule(
         "site-lost",
@@ -312,7 +285,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "同城集群健康；无法确认 {dr} 正在复制",
         ),
         _SERVED,
-        ((PlanKind.RESTART, _restart_contexts),),
+        (candidates.RESTART,),
     ),
     DiagnosisRule(
         HEALTHY,
@@ -322,32 +295,18 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         _SERVED,
     ),
     DiagnosisRule(
-        "newest-lost",
-        lambda state: any(_forced_failover_contexts(state)),
-        Text(
-            "there is no primary: the standby may lack acknowledged writes, and the server that has them is down",
-            "没有主库：备库可能缺少已确认的写入，而存有这些写入的服务器未运行",
-        ),
-        _INTERRUPTED,
-        ((PlanKind.RESTART, _restart_contexts), (PlanKind.FORCED_FAILOVER, _forced_failover_contexts)),
-    ),
-    DiagnosisRule(
         "nobody-leads",
         lambda state: _are_reachable(state, *state.sites),
         Text("all sites are reachable, but there is no primary", "各中心均可连接，但没有主库"),
         _INTERRUPTED,
-        (
-            (PlanKind.FAILBACK, _failback_contexts),
-            (PlanKind.CITY_SWITCHOVER, _dr_switchover_contexts),
-            (PlanKind.RESTART, _restart_contexts),
-        ),
+        (candidates.FAILBACK, candidates.CITY_SWITCHOVER, candidates.RESTART, candidates.FORCED_FAILOVER),
     ),
     DiagnosisRule(
         "city-lost",
         lambda state: not any(_are_reachable(state, site) for site in state.city),
         Text("all active sites are unreachable: {sites}", "无法连接同城所有中心：{sites}"),
         _INTERRUPTED,
-        ((PlanKind.CITY_FAILOVER, _dr_failover_contexts),),
+        (candidates.CITY_FAILOVER,),
     ),
     DiagnosisRule(
         "city-waits",
@@ -368,7 +327,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         lambda state: state.quorum is Tristate.YES,
         Text("there is no primary; {sites} cannot be reached", "没有主库；无法连接 {sites}"),
         _INTERRUPTED,
-        ((PlanKind.FAILOVER, _city_failover_contexts), (PlanKind.RESTART, _restart_contexts)),
+        (candidates.FAILOVER, candidates.RESTART, candidates.FORCED_FAILOVER),
     ),
     DiagnosisRule(
         "majority-lost",
@@ -378,7 +337,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "没有主库，且失去仲裁多数派；无法连接 {sites}",
         ),
         _INTERRUPTED,
-        ((PlanKind.TAKEOVER, _takeover_contexts), (PlanKind.CITY_FAILOVER, _dr_failover_contexts)),
+        (candidates.TAKEOVER, candidates.FORCED_TAKEOVER, candidates.CITY_FAILOVER),
     ),
 )
 """The diagnosis rules in order of precedence: the first that applies is the diagnosis."""

@@ -8,7 +8,7 @@ from govcloud.text import Text
 from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.planning import predicates
-from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
+from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.steps import Condition, PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
 GROUP_KINDS = frozenset(name for name in SERVICE_KIND_NAMES if get_kind_spec(name).elects_in_group)
@@ -40,6 +40,14 @@ def expect_new_primary(state: ClusterState, context: PlanContext, _target: str) 
     """Return the state after the new primary is promoted. No standby counts as synchronous until observed again."""
     promoted = replace(state, holder=context.to, copies=frozenset(), writes=Tristate.UNKNOWN)
     return promoted.with_nodes({context.to: NodeRole.PRIMARY})
+
+
+def expect_chosen_primary(state: ClusterState, context: PlanContext, target: str) -> ClusterState:
+    """Return the state after a promotion at an active site or at the DR site."""
+    if context.to != state.dr:
+        return expect_new_primary(state, context, target)
+    promoted = state.with_follows(ClusterSide.DR, Tristate.NO).with_nodes({state.dr: NodeRole.PRIMARY})
+    return replace(promoted, holder=NO_SITE, writes=Tristate.UNKNOWN)
 
 
 def expect_fenced(state: ClusterState, _context: PlanContext, target: str) -> ClusterState:

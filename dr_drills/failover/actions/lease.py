@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from dr_drills.failover.actions.errors import Refused
-from dr_drills.failover.actions.patroni import choose_candidate, query_running_members
+from dr_drills.failover.actions.patroni import choose_candidate, promote_dr, query_running_members
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_from_first_member
 from dr_drills.failover.observe.nodes import rank_history
@@ -83,10 +83,12 @@ def force_promotion(tools: ActionTools, state: ClusterState, context: PlanContex
 
     Does nothing while any server holds the lease. Raises NoAnswer.
     """
-    del state, step
     client, city = tools.create_client(API_TIMEOUT_S), tools.database.city
     address, keys = read_from_first_member(client, city, context.to)
     if keys.leader != NO_SITE:
+        return
+    if context.to == state.dr:
+        promote_dr(tools, state, context, step)
         return
     standbys = query_running_members(tools, replace(city, servers=tools.database.list_hosts_at(context.to)))
     if not standbys:

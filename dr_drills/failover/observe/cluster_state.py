@@ -12,6 +12,7 @@ from dr_drills.failover.observe.evidence import OffProofKind, StepEvidence
 from dr_drills.failover.observe.keys import PatroniKeys
 from dr_drills.failover.observe.nodes import WalPositions, build_node_view, find_leader_status
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
+from dr_drills.failover.observe.wal_copies import describe_wal_copies
 from govcloud.parallel import Unknown
 from health.probes.etcd import EtcdReading, read_etcd
 from health.probes.exporter import HostReading, read_host
@@ -20,6 +21,7 @@ from health.probes.proxy import ProxyReading, read_proxy
 from health.readings import Readings
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
+from playbooks.host.database.patroni_leadership import is_reverted, is_successor
 from topology.planning.cluster_state import (
     NO_SITE,
     UNKNOWN_SITE,
@@ -94,6 +96,7 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
         writes=_is_write_verified(database, nodes, snapshot, evidence),
         holder_host=server.name if city and (server := database.find_member(city.leader)) else "",
         outdated=_find_outdated_sites(database, city, snapshot.readings),
+        data_copies=describe_wal_copies(database, snapshot.readings.of(read_patroni), record),
     )
 
 
@@ -185,10 +188,14 @@ def _find_outdated_sites(database: DatabaseTopology, city: PatroniKeys | None, r
         return frozenset()
     leader, standbys = city.sync_state
     newest = (city.get_json("promotion") or {}).get("timeline") or 0
+    values = {name: entry.text for name, entry in city.entries.items()}
 
     def is_outdated(server: Host) -> bool:
+        name = server.patroni.name
+        if is_reverted(values, name):
+            return True
         if leader:
-            return server.patroni.name not in {leader, *standbys}
+            return name not in {leader, *standbys} and not is_successor(values, name)
         status = readings.of(read_patroni).get(server.name)
         return isinstance(status, PatroniReading) and status.timeline is not None and status.timeline < newest
 

@@ -10,13 +10,10 @@ from math import ceil
 
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
-from dr_drills.failover.observe.nodes import rank_history
-from dr_drills.failover.observe.services import DatabaseTopology
 from govcloud.parallel import Unknown, call_parallel
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from inventories.fleet import Host
-from topology.planning.cluster_state import Tristate, to_tristate
 
 QUERY_TIMEOUT_S = 3.0
 COUNT_ROWS_SCRIPT = r"""
@@ -87,15 +84,6 @@ def estimate_data_loss(
             newest = min(newest, other.newest)
         by_service[server.service] = DataLossEstimate(newest, parse_write_rate(counted))
     return combine_estimates(list(by_service.values()))
-
-
-def is_dr_ahead(database: DatabaseTopology, site: str, client: ProbeClient) -> Tristate:
-    """Return whether a DR replica has a newer history than every standby at an active site."""
-    own, remote = (
-        [rank_history(one) for one in _read_statuses(database.list_hosts_at(name), client).values() if one.timeline]
-        for name in (site, database.dr_site)
-    )
-    return to_tristate(max(remote) > max(own) if own and remote else None)
 
 
 def _read_statuses(servers: Sequence[Host], client: ProbeClient) -> dict[Host, PatroniReading]:

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 
 from dr_drills.failover.observe.cluster_state import PollSnapshot, is_site_fenced, is_site_reachable
 from dr_drills.failover.observe.evidence import StepEvidence
 from health.probes.mysql import read_member
 from inventories.fleet import Fleet, Host
-from playbooks.host.mysql.group import ALONE, AT_DR, ONLINE, MemberStatus
-from playbooks.host.mysql.gtids import find_epoch
+from playbooks.host.mysql.group import ALONE, AT_DR, ONLINE, STOPPED, Action, MemberStatus, decide
+from playbooks.host.mysql.gtids import count_gtids, find_epoch, subtract_gtids
 from topology.planning.cluster_state import (
     NO_SITE,
     ClusterSide,
     ClusterState,
+    DataCopy,
     NodeRole,
     ObservedNode,
     ObservedSite,
@@ -67,7 +69,9 @@ def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapsho
             else None
         ),
         holder_host=members[serving].name if serving in city else "",
+        outdated=frozenset() if serving or _may_elect_primary(members, hosts) else frozenset((*city, dr)),
         kind=hosts[0].kind,
+        data_copies={site: _describe_copy(one, members) for site, one in members.items()},
     )
 
 
@@ -85,5 +89,29 @@ def _list_newest_sites(members: Mapping[str, MemberStatus], city: Sequence[str])
     """Return the active sites that the group can elect or, without a group, those with the newest data."""
     if grouped := {site: one for site, one in members.items() if one.has_majority}:
         return frozenset(site for site in city if site in grouped and grouped[site].state == ONLINE)
-    newest = max((members[site].recency for site in city if site in members), default=None)
+    newest = max((one.recency for one in members.values()), default=None)
     return frozenset(site for site in city if site in members and members[site].recency == newest)
+
+
+def _may_elect_primary(members: Mapping[str, MemberStatus], hosts: Sequence[Host]) -> bool:
+    """Return whether a group has a quorum, or an agent is about to start or join one by the hosts' own rules."""
+    names = [host.name for host in sorted(hosts, key=lambda host: not host.active)]
+    for own in members.values():
+        action = decide(own, {one.name: one for one in members.values() if one is not own}, names).action
+        if (own.has_majority and len(own.members) > 1) or action not in {Action.WAIT, Action.LEAVE}:
+            return True
+    return False
+
+
+def _describe_copy(member: MemberStatus, members: Mapping[str, MemberStatus]) -> DataCopy:
+    if member.state == STOPPED:
+        return DataCopy(member.name)
+    others = {site: one for site, one in members.items() if one.state != STOPPED}
+    return DataCopy(
+        member.name,
+        member.recency,
+        f"{count_gtids(member.transactions)} GTIDs",
+        datetime.fromtimestamp(member.applied_at, UTC) if member.applied_at else None,
+        {site: count_gtids(subtract_gtids(member.transactions, one.transactions)) for site, one in others.items()},
+        "transactions",
+    )

@@ -51,8 +51,8 @@ def get_wal_position(status: PatroniReading) -> int | None:
 
 
 def rank_history(status: PatroniReading) -> tuple[int, int]:
-    """Return a standby's timeline and WAL position, which sort the standby with the newest history last."""
-    return status.timeline or 0, max(status.received or 0, status.replayed or 0)
+    """Return a server's timeline and WAL position, which sort the server with the newest history last."""
+    return status.timeline or 0, max(status.received or 0, status.replayed or 0, status.written or 0)
 
 
 def collect_wal_positions(database: DatabaseTopology, statuses: PatroniStatuses) -> dict[str, int]:

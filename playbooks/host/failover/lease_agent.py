@@ -84,7 +84,7 @@ class RoutingTable:
     """
 
     services: tuple[Service, ...]
-    route: Callable[[], str]
+    route: Callable[[str], str]
     holders: dict[str, str | None] = field(default_factory=dict)
     _ready: dict[str, str | None] = field(default_factory=dict)
     _gone: dict[str, set[str]] = field(default_factory=dict)
@@ -104,7 +104,7 @@ class RoutingTable:
         service = next((s for s in self.services if s.name == service_name), None)
         if service is None:
             return MAINTENANCE
-        scope = service.routed(self.route())
+        scope = service.routed(self.route(service_name))
         with self._lock:
             holder = self.holders.get(scope.name) if scope else None
             chosen = holder if scope and holder in scope.nodes else None
@@ -149,7 +149,10 @@ class RouteFile:
     def __init__(self, path: Path = ROUTE) -> None:
         self.path, self.last = path, CITY
 
-    def __call__(self) -> str:
+    def __call__(self, service: str) -> str:
+        """Return a service's route. A forced failover moves a single service, with the file `route-SERVICE`."""
+        with contextlib.suppress(OSError, ValueError):
+            return self.path.with_name(f"{self.path.name}-{service}").read_text(encoding="utf-8").strip()
         with contextlib.suppress(OSError, ValueError):
             self.last = self.path.read_text(encoding="utf-8").strip() or CITY
         return self.last

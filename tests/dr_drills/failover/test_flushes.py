@@ -6,9 +6,10 @@ import re
 import subprocess
 from pathlib import Path
 
-from dr_drills.failover.actions.route import WRITE_ROUTE_SCRIPTS
+from dr_drills.failover.actions.route import build_route_command
 from dr_drills.failover.actions.servers import DROP_IN_DIRECTORY, START_SCRIPT, STOP_DROP_IN, STOP_SCRIPT
 from dr_drills.failover.hosts.fences import FENCE_DIRECTORY, FENCE_SCRIPT, UNFENCE_SCRIPT
+from topology.planning.cluster_state import ClusterSide
 
 STUBS = """
 record() { echo "$*" >>"$TRACE"; }
@@ -45,8 +46,28 @@ def test_fence_and_its_removal_are_flushed(tmp_path: Path) -> None:
 def test_route_is_flushed_before_and_after_its_rename(tmp_path: Path) -> None:
     """A power cut leaves neither an empty route nor the previous one."""
     (tmp_path / "etc/govcloud").mkdir(parents=True)
-    for script in WRITE_ROUTE_SCRIPTS.values():
-        assert trace(tmp_path, script) == ["sync /etc/govcloud/route.new", "mv", "sync /etc/govcloud"]
+
+    assert write_route(tmp_path, ClusterSide.DR, alone=False) == [
+        "sync /etc/govcloud/route.new",
+        "mv",
+        "rm",
+        "sync /etc/govcloud",
+    ]
+
+
+def write_route(root: Path, side: ClusterSide, *, alone: bool) -> list[str]:
+    _, _, script, _, *arguments = build_route_command("records", side, alone=alone)
+    return trace(root, script, *arguments)
+
+
+def test_common_route_replaces_the_route_of_one_service(tmp_path: Path) -> None:
+    """A failback must undo the route that a forced failover wrote."""
+    (folder := tmp_path / "etc/govcloud").mkdir(parents=True)
+
+    write_route(tmp_path, ClusterSide.DR, alone=True)
+    assert {file.name: file.read_text() for file in folder.iterdir()} == {"route-records": "dr\n"}
+    write_route(tmp_path, ClusterSide.CITY, alone=False)
+    assert {file.name: file.read_text() for file in folder.iterdir()} == {"route": "city\n"}
 
 
 def test_stop_file_and_its_removal_are_flushed(tmp_path: Path) -> None:

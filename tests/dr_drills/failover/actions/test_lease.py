@@ -26,7 +26,8 @@ from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.conftest import LOOPBACK
 from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
-from topology.planning.city_rules import FORCE_PROMOTION, RELEASE_LEASE
+from topology.planning.city_rules import RELEASE_LEASE
+from topology.planning.forced_rules import FORCE_PROMOTION
 from topology.planning.steps import PlanContext
 
 SCOPE = "citizen-db"

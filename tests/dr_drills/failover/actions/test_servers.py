@@ -156,7 +156,7 @@ def test_route_points_every_proxy_to_new_primary(to: str, word: ClusterSide) -> 
     route_proxies(action_tools, LOST, PlanContext(("donghai",), to), step(build_route_rule(word), to))
 
     assert {host for host, _ in hosts.ran} == {"entrance-anxi-1", "entrance-changle-1"}
-    assert all(f"echo {word} >" in said for _, said in hosts.ran)
+    assert all(said == word for _, said in hosts.ran)
 
 
 def test_route_does_not_wait_for_lost_sites() -> None:

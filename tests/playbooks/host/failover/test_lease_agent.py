@@ -39,7 +39,7 @@ SERVERS = ("db-a", "db-b", "db-c")
 
 def board(route: str = "city", **holders: str | None) -> RoutingTable:
     """Return a routing table in which these clusters (underscores for hyphens) have these holders."""
-    made = RoutingTable((SERVICE,), lambda: route)
+    made = RoutingTable((SERVICE,), lambda _: route)
     for scope, holder in holders.items():
         made.note(scope.replace("_", "-"), holder)
     return made
@@ -152,18 +152,27 @@ def test_two_servers_are_never_ready_at_once(events: list[tuple[str, str]]) -> N
 def test_naive_table_makes_two_servers_ready() -> None:
     """Negative control for the property above."""
     moved = [("note", "db-a"), ("ask", "db-a"), ("note", "db-b"), ("ask", "db-b")]
-    assert most_open(NaiveRoutingTable((SERVICE,), lambda: "city"), moved) == 2
+    assert most_open(NaiveRoutingTable((SERVICE,), lambda _: "city"), moved) == 2
 
 
 def test_route_file_keeps_its_last_value(tmp_path: Path) -> None:
     """A missing file changes nothing, and the initial value is `city`."""
     file = tmp_path / "route"
     route = RouteFile(file)
-    assert route() == "city"
+    assert route("records") == "city"
     file.write_text("dr\n")
-    assert route() == "dr"
+    assert route("records") == "dr"
     file.unlink()
-    assert route() == "dr"
+    assert route("records") == "dr"
+
+
+def test_one_service_can_have_a_route_of_its_own(tmp_path: Path) -> None:
+    """The other services keep the common route, to which it returns when its file is removed."""
+    route, own = RouteFile(tmp_path / "route"), tmp_path / "route-records"
+    own.write_text("dr\n")
+    assert (route("records"), route("payments")) == ("dr", "city")
+    own.unlink()
+    assert route("records") == "city"
 
 
 def test_holder_cache_returns_what_was_saved(tmp_path: Path) -> None:
