@@ -7,8 +7,9 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
+from commands.recover.copies import describe_cost, format_time
 from govcloud.text import Text
-from topology.planning.cluster_state import Tristate
+from topology.planning.candidates import LOSSY_PLANS
 from topology.planning.steps import PlanKind
 
 if TYPE_CHECKING:
@@ -18,14 +19,6 @@ if TYPE_CHECKING:
     from dr_drills.drills.planning import PlannedDrill
     from dr_drills.drills.recovery import RecoveryAssessment
 
-DR_AHEAD = {
-    Tristate.YES: Text(
-        "the DR replica has newer data than this standby (docs/runbooks/recover.md#the-newest-server-is-down)",
-        "灾备副本的数据比该备库更新（见 docs/zh/recover.md#数据最新的服务器未运行）",
-    ),
-    Tristate.NO: Text("the DR replica has nothing that this standby lacks", "灾备副本没有该备库缺少的数据"),
-    Tristate.UNKNOWN: Text("it is unknown whether the DR replica has newer data", "无法确定灾备副本的数据是否更新"),
-}
 NOTHING_LOST = Text("no acknowledged write will be lost", "不丢失已确认的数据")
 SAVED_FIRST = Text(
     "transactions that never reached the present primary are saved on their host, but not merged back",
@@ -40,35 +33,24 @@ def describe_loss(assessment: RecoveryAssessment) -> list[Text]:
     """
     assert assessment.planned
     resolved = assessment.planned.resolved
-    site = resolved.courses[0].case.to
+    kind, site = resolved.courses[0].kind, resolved.courses[0].case.to
+    if kind not in LOSSY_PLANS:
+        return [NOTHING_LOST, SAVED_FIRST] if kind in {PlanKind.FAILBACK, PlanKind.TAKE_BACK} else [NOTHING_LOST]
+    span = Text(
+        f"possible data loss: writes that had not reached {site}; the amount is unknown",
+        f"可能丢失：{site} 尚未收到的数据；数量未知",
+    )
     if assessment.loss:
-        newest = f"{assessment.loss.newest.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC"
-        return [
-            Text(
-                f"possible data loss: writes after {newest}, the time of the last transaction at {site}",
-                f"可能丢失：{newest} 之后写入的数据；该时刻是 {site} 最后一个事务的时间",
-            )
-        ]
-    if resolved.scenario.scenario == "takeover":
-        return [
-            Text(
-                f"no acknowledged write will be lost, unless the other sites kept writing while cut off from {site}",
-                f"不丢失已确认的数据，除非其他中心在与 {site} 失去联系后仍在写入",
-            )
-        ]
-    if resolved.scenario.expect.rows == "none":
-        is_rejoin = resolved.courses[0].kind in {PlanKind.FAILBACK, PlanKind.TAKE_BACK}
-        return [NOTHING_LOST, SAVED_FIRST] if is_rejoin else [NOTHING_LOST]
-    return [
-        Text(
-            f"possible data loss: writes that had not reached {site}; the amount is unknown",
-            f"可能丢失：{site} 尚未收到的数据；数量未知",
+        newest = format_time(assessment.loss.newest)
+        span = Text(
+            f"possible data loss: writes after {newest}, the time of the last transaction at {site}",
+            f"可能丢失：{newest} 之后写入的数据；该时刻是 {site} 最后一个事务的时间",
         )
-    ]
+    return [span, *(line for name in resolved.services for line in describe_cost(name, assessment.states[name], site))]
 
 
 def describe_estimates(assessment: RecoveryAssessment) -> Iterator[Text]:
-    """Yield the details of the loss that change with time or with which hosts answer, and so are not signed."""
+    """Yield the details of the loss that change with time, and so are not signed."""
     if loss := assessment.loss:
         now = datetime.now(UTC)
         yield Text(f"at most {loss.seconds(now):.0f} s of writes", f"最多 {loss.seconds(now):.0f} 秒的写入")
@@ -77,8 +59,6 @@ def describe_estimates(assessment: RecoveryAssessment) -> Iterator[Text]:
                 f"about {rows:,} rows, if the active sites kept writing {loss.rows_per_s:.1f} rows/s until now",
                 f"若生产中心以每秒 {loss.rows_per_s:.1f} 行持续写入至今，约 {rows:,} 行",
             )
-    for name, answer in assessment.dr_ahead.items():
-        yield Text(f"{name}: {DR_AHEAD[answer].en}", f"{name}：{DR_AHEAD[answer].zh}")
 
 
 def bind_loss(assessment: RecoveryAssessment, folder: Path, signed: Collection[str]) -> RecoveryAssessment:

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from commands.recover.copies import build_copy_documents, list_copies
 from commands.recover.loss import NOTHING_LOST, SAVED_FIRST, describe_estimates, describe_loss
 from commands.recover.plan import MAY_LOSE, WILL_DO, build_section, describe_steps, format_command, read_stated_loss
 from govcloud.text import Text, abbreviate_names
@@ -64,6 +65,7 @@ def describe_diagnosis(
     has_cause = _has_root_cause(findings)
     for name, diagnosis in assessment.diagnoses.items():
         yield Text(f"{name}: {diagnosis.problem.en}", f"{name}：{diagnosis.problem.zh}")
+        yield from () if diagnosis.leader else list_copies(assessment.states[name])
         yield from () if diagnosis.plan else _explain_no_plan(diagnosis, has_cause=has_cause)
     working = [one for one in clients if one.kind == "application" and one.served is Tristate.YES]
     summarized = working if len(working) > MAX_LISTED_APPLICATIONS else []
@@ -199,6 +201,7 @@ def describe_services(assessment: RecoveryAssessment, clients: Sequence[ClientIm
                 tristate_all([probe.served for probe in clients if probe.database == name] or [Tristate.UNKNOWN])
             ),
             "leader": one.leader or None,
+            "copies": build_copy_documents(assessment.states[name]),
             "refused": [{"step": r.step.id, "answer": str(r.answer)} for r in one.refused],
         }
         for name, one in assessment.diagnoses.items()

@@ -344,9 +344,8 @@ def switchover(console: Console, path: Path, options: RecoverOptions, service: s
         return result.emit(console, 0)
     confirm_plan(console, planned, options)
     code = execute_run(console, start_run(planned, options.drill_options, console.note), result)
-    assessment = RecoveryAssessment(
-        {name: diagnose_service(state) for name, state in observe_stable_states(connection).items()}
-    )
+    states = observe_stable_states(connection)
+    assessment = RecoveryAssessment({name: diagnose_service(state) for name, state in states.items()}, states=states)
     clients = probe_clients(connection.fleet, connection.credentials, connection.hosts)
     result.services, to = output.describe_services(assessment, clients), planned.resolved.courses[0].case.to
     result.clients = {client.service: client.document() for client in clients}

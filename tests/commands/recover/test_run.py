@@ -56,7 +56,6 @@ class FakeInspector:
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
         monkeypatch.setattr(recovery, "_plan_request", build_plan)
         monkeypatch.setattr(recovery, "_estimate_data_loss", lambda *_: DataLossEstimate(NEWEST, 10.0))
-        monkeypatch.setattr(recovery, "_compare_with_dr", lambda *_: {SERVICE: Tristate.YES})
         monkeypatch.setattr(recovery, "_list_approvers", lambda _: ("li.na",))
 
     def observe(self) -> CloudState:
@@ -300,7 +299,6 @@ def test_forced_failover_states_the_loss_and_needs_a_second_person(cloud: Cloud)
     _, output = cloud("newest-lost").recover(plan_only=True)
 
     assert f"possible data loss: writes after {NEWEST:%Y-%m-%d %H:%M:%S}" in output
-    assert "the DR replica has newer data" in output
     assert "second person: li.na" in output
     assert "--vouched b.off" in output
 

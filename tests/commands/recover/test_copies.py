@@ -1,0 +1,75 @@
+"""`recover` shows every copy, and what choosing one of them costs."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from commands.recover.copies import build_copy_documents, describe_cost, list_copies
+from dr_drills.drills.recovery import plan_recovery
+from tests.commands.recover.test_run import SERVICE, build_plan
+from tests.dr_drills.failover.observe.copy_space import DR, FIRST, SECOND, SITES, Case, Mysql, Postgresql
+from topology.planning.cluster_state import Tristate
+from topology.planning.steps import PlanKind
+
+engines = pytest.mark.parametrize("engine", [Postgresql(), Mysql()], ids=["postgresql", "mysql"])
+
+
+def observe(engine, second, dr):
+    """The primary's host is lost."""
+    data, states = ("newest", second, dr), ("host-lost", "stuck", "stuck")
+    return engine.observe(Case(dict(zip(SITES, data, strict=True)), dict(zip(SITES, states, strict=True))))
+
+
+@engines
+def test_every_site_is_listed_with_the_newest_copy_first(engine):
+    state = observe(engine, "stale", "newest")
+
+    lines, documents = [line.en for line in list_copies(state)], build_copy_documents(state)
+
+    assert [next(site for site in SITES if site in line) for line in lines] == [DR, SECOND, FIRST]
+    assert ("00:00:20" in lines[0], "00:00:15" in lines[1]) == (True, True)
+    assert {one["site"]: one["newest"] for one in documents} == {SECOND: False, DR: True}
+
+
+@engines
+def test_only_a_staler_choice_has_a_cost(engine):
+    state = observe(engine, "stale", "newest")
+
+    (cost,) = describe_cost("db", state, SECOND)
+
+    assert f" {5 * engine.per_write:,} " in cost.en
+    assert list(describe_cost("db", state, DR)) == []
+
+
+@engines
+def test_either_of_two_diverged_copies_has_a_cost(engine):
+    state = observe(engine, "diverged", "newest")
+
+    assert f" {12 * engine.per_write:,} " in next(describe_cost("db", state, DR)).en
+    assert f" {10 * engine.per_write:,} " in next(describe_cost("db", state, SECOND)).en
+
+
+def test_databases_whose_newest_copies_are_at_different_sites_get_a_plan_each(monkeypatch):
+    monkeypatch.setattr(
+        "dr_drills.drills.recovery._plan_request",
+        lambda _, states, names, request: SimpleNamespace(names=names, to=request.case.to, needs_second_person=False),
+    )
+    monkeypatch.setattr("dr_drills.drills.recovery._estimate_data_loss", lambda *_: None)
+    states = {"records": observe(Postgresql(), "stale", "newest"), "content": observe(Mysql(), "newest", "stale")}
+
+    found = plan_recovery(None, states, "", lambda _, kind: kind is not PlanKind.RESTART)
+
+    assert {name: one.plan.case.to for name, one in found.diagnoses.items()} == {"records": DR, "content": SECOND}
+    assert (found.planned.names, found.planned.to) == (("records",), DR)
+
+
+@pytest.mark.parametrize(("to", "expected"), [("", Tristate.NO), (SECOND, Tristate.YES)])
+def test_dr_ahead_compares_the_dr_replica_with_the_chosen_copy(monkeypatch, to, expected):
+    monkeypatch.setattr("dr_drills.drills.recovery._plan_request", build_plan)
+    monkeypatch.setattr("dr_drills.drills.recovery._estimate_data_loss", lambda *_: None)
+    monkeypatch.setattr("dr_drills.drills.recovery._list_approvers", lambda _: ())
+    states = {SERVICE: observe(Postgresql(), "stale", "newest")}
+
+    assert plan_recovery(None, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {SERVICE: expected}
