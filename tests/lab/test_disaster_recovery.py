@@ -97,7 +97,7 @@ def test_dr_site_takes_over_with_a_second_person_and_fails_back(stage: DeployedC
 
     with BackgroundClients(stage, "failback") as clients:
         stage.govcloud.run("lab", "power", "on", stage.path, *CITY_SITES, limit=600)
-        stage.govcloud.run("lab", "up", stage.path, limit=600)  # After a takeover, the operator starts the servers.
+        stage.govcloud.run("lab", "up", stage.path, limit=600)  # The plan to sign exists only once they run.
         service = operator.recover(0, signed=True)["services"]["records"]
     assert service["situation"] == "well"
     assert clients.measure_impact().lost == 0

@@ -34,6 +34,7 @@ from tests.topology.planning.test_recovery import STATES
 from topology.planning.cluster_state import ClusterState, Tristate, to_tristate
 
 LOCK = Lock()
+CONNECTION = SimpleNamespace(digest="t")
 PATH = Path("city.yaml")
 NEWEST = datetime.now(UTC) - timedelta(seconds=90)
 
@@ -82,6 +83,7 @@ class FakeInspector:
 
     def recover(self, *, as_json: bool = False, lang: str = "en", **wanted: Any) -> tuple[int, str]:
         console = Console(lang, as_json=as_json, out=io.StringIO(), err=io.StringIO())
+        self.console = console
         code = recover.recover(console, PATH, replace(RecoverOptions(DrillOptions()), **wanted))
         return code, cast("io.StringIO", console.out).getvalue()
 
@@ -93,7 +95,7 @@ def build_plan(
     _opened: object, states: Mapping[str, ClusterState], _services: object, move: PlanRequest
 ) -> PlannedDrill:
     scenario = replace(build_scenario(str(move.kind), (), [move]), services=(SERVICE,))
-    return PlannedDrill(cast("Any", SimpleNamespace(digest="t")), scenario, predict_steps(scenario, states), "0" * 64)
+    return PlannedDrill(cast("Any", CONNECTION), scenario, predict_steps(scenario, states), "0" * 64)
 
 
 @pytest.fixture

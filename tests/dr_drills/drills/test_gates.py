@@ -268,6 +268,18 @@ def test_run_with_stale_plan_cannot_resume(connection: FakeConnection) -> None:
         require_current_plan(replace(run, events=(changed,)), connection.digest)
 
 
+def test_run_resumes_only_with_the_loss_that_was_stated(connection: FakeConnection) -> None:
+    """The journal records the statement, because the digest covers it."""
+    run, loss = begin_run(connection, CITY_LOST), {"after": None, "lines": [{"en": "all", "zh": "全部"}]}
+    facts = {**run.events[0].data, "plan_sha256": plan_drill(connection).with_stated_loss(loss).digest}
+
+    require_current_plan(
+        replace(run, events=(replace(run.events[0], data=facts | {"stated_loss": loss}),)), connection.digest
+    )
+    with raises_code(GateRefused, "plan-stale", "digest"):
+        require_current_plan(replace(run, events=(replace(run.events[0], data=facts),)), connection.digest)
+
+
 def test_recovery_without_steps_is_refused(connection: FakeConnection) -> None:
     """The other site is already a synchronous standby."""
     mending = build_scenario("reprotect", (), [PlanRequest(PlanKind.REPROTECT, PlanContext(("b",), "a"))])
