@@ -15,6 +15,11 @@ NOT_RECOVERED = Text("did not recover", "没有恢复")
 NOT_MEASURED = Text("not measured", "未测得")
 NOTICEABLE_WAIT_S = 3.0
 """A request can wait through a whole failover and then succeed. A wait of this length is not reported as no outage."""
+_INCIDENT_WAITS = {
+    "baseline": Text("starting test clients", "正在启动测试客户端"),
+    "hold": Text("checking that the service stays up", "正在确认业务是否稳定"),
+    "rejoin": Text("waiting until every replica is healthy", "正在等待各副本恢复健康"),
+}
 
 
 def format_event(event: Event) -> Text:
@@ -23,6 +28,17 @@ def format_event(event: Event) -> Text:
         return Text(**event.data["reason"])
     formatter = _FORMATTERS.get(event.kind)
     return formatter(event.data) if formatter else _format_generic(event)
+
+
+def format_incident_event(event: Event) -> Text | None:
+    """Return an event of a real recovery as one line, or None if it says nothing about the users' service or data."""
+    if event.kind in {"measured", "run-ended"} or (event.kind == "gate" and event.row == "by-person"):
+        return None
+    if event.kind in {"phase-began", "phase-ended"}:
+        return _INCIDENT_WAITS.get(event.row) if event.kind == "phase-began" else None
+    if "saved" in event.data:  # The summary follows, with every saved copy and the command that opens it.
+        return _format_step_done({key: event.data[key] for key in ("step", "seconds")})
+    return format_event(event)
 
 
 def format_outage(outage: Mapping[str, Any] | None) -> Text:

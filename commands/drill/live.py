@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Protocol, Self
 
 from commands.drill.applications import ApplicationStatus, format_application_status, summarize_application
 from commands.drill.client_status import WIDTH, find_failing_groups, format_status_lines, summarize_clients
-from commands.drill.events import format_event
+from commands.drill.events import format_event, format_incident_event
 from govcloud.text import Text
 
 if TYPE_CHECKING:
@@ -50,7 +50,10 @@ class StatusThrottle:
 
 
 class DrillProgressPrinter:
-    """Prints a drill's progress on stderr. `watch` returns the test clients, or None while none are running."""
+    """Prints a drill's progress on stderr. `watch` returns the test clients, or None while none are running.
+
+    A drill's long lines are truncated. An incident's are left for the console to wrap, since the operator acts on them.
+    """
 
     def __init__(
         self,
@@ -58,9 +61,11 @@ class DrillProgressPrinter:
         watch: Callable[[], ClientActivity | None],
         seconds: Callable[[], float] = time.monotonic,
         watch_applications: Callable[[], ApplicationWorkload | None] = lambda: None,
+        *,
+        is_incident: bool = False,
     ) -> None:
         self._console, self._watch, self._seconds = console, watch, seconds
-        self._watch_applications = watch_applications
+        self._watch_applications, self._is_incident = watch_applications, is_incident
         self._began = seconds()
         self._pace = StatusThrottle(LIVE_INTERVAL_S if console.err.isatty() else PLAIN_INTERVAL_S, self._began)
         self._over = Flag()
@@ -78,7 +83,8 @@ class DrillProgressPrinter:
 
     def print_event(self, event: Event) -> None:
         """Print a journal event as one line, prefixed with the seconds since the drill started."""
-        self._note(format_event(event))
+        if text := format_incident_event(event) if self._is_incident else format_event(event):
+            self._note(text)
 
     def print_client_status(self) -> None:
         """Print the test clients' status if some have started or stopped failing, or the print interval has passed."""
@@ -111,7 +117,9 @@ class DrillProgressPrinter:
 
     def _note(self, text: Text) -> None:
         at = _TIME.format(self._seconds() - self._began)
-        self._console.note(Text(at + truncate_line(text.en, _TEXT_WIDTH), at + truncate_line(text.zh, _TEXT_WIDTH)))
+        self._console.note(
+            Text(*(at + (one if self._is_incident else truncate_line(one, _TEXT_WIDTH)) for one in text))
+        )
 
 
 def truncate_line(text: str, cells: int) -> str:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.drill.applications import build_application_tables
+from commands.drill.incident_summary import print_incident
 from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.text import Text
@@ -113,6 +114,8 @@ def show_report(console: Console, run: str, html: Path | None) -> int:
     if html:
         write_text_atomically(html, render_report_html(shown.report))
     code = console.print_report(shown, report_tables)
+    if "incident" in shown.report:
+        print_incident(console, shown.report)
     page = html or folder / REPORT_HTML
     if page.is_file():
         console.note(Text(f"HTML report: {page}", f"报告页面：{page}"))
@@ -191,6 +194,9 @@ def report_tables(shown: ShowReportResult) -> Iterator[Table]:
         title,
     )
     if "restore" in report:
+        return
+    if "incident" in report:  # Its test clients started after the failure.
+        yield Table(_STEP_COLUMNS, tuple(_step_row(row) for row in report["steps"]))
         return
     yield from build_application_tables(report.get("applications", ()))
     yield Table(_STEP_COLUMNS, tuple(_step_row(row) for row in report["steps"]))

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.drill.applications import build_application_tables
+from commands.drill.incident_summary import print_incident
 from commands.drill.live import DrillProgressPrinter
 from commands.drill.summary import summarize_run, summary_table
 from commands.drill.tables import (
@@ -192,7 +193,10 @@ def create_progress_printer(console: Console, run: ActiveRun) -> DrillProgressPr
     """Return the printer of a run's events, and of the status of its test clients and applications."""
     connection = run.connection
     return DrillProgressPrinter(
-        console, lambda: connection.workload_runner, watch_applications=lambda: connection.application_workload
+        console,
+        lambda: connection.workload_runner,
+        watch_applications=lambda: connection.application_workload,
+        is_incident="incident" in run.journal.events[0].data,
     )
 
 
@@ -220,9 +224,14 @@ def _finish_run(console: Console, ended: DrillResult) -> int:
 def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
     """Print a drill's objectives (RTO, RPO) next to the measured outage and data loss; return them as JSON values."""
     summary = summarize_run(ended.report, ended.verdict, str(ended.page))
+    document = {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}
+    if incident := ended.report.get("incident"):
+        print_incident(console, ended.report)
+        console.say(Text(f"report: {ended.page}", f"报告：{ended.page}"))
+        return {**document, "verdict": ended.report["verdict"], "plan_verdict": ended.verdict, "incident": incident}
     for table in (*build_application_tables(summary.get("applications", ())), summary_table(summary)):
         console.print_table(table)
     _note_untested(console, summary.get("not_tested", ()))
     for row in ended.reasons:
         console.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))
-    return {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}
+    return document

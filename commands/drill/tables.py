@@ -127,6 +127,7 @@ def run_rows(runs: Iterable[RecordedRun]) -> list[dict[str, Any]]:
             "open": run.is_open,
             "verdict": _find_verdict(run),
             "folder": str(run.folder),
+            "incident": _find_incident(run),
         }
         for run in runs
     ]
@@ -136,7 +137,12 @@ def run_table(runs: Iterable[RecordedRun]) -> Table:
     """Return the table of past drill runs that `drill history` prints."""
     columns = (Text("run", "演练"), Text("started", "开始"), Text("verdict", "结论"), Text("unfinished", "未结束"))
     rows = tuple(
-        (row["run"], row["began"] or "?", row["verdict"] or "-", Text("yes", "是") if row["open"] else NOTHING)
+        (
+            Text(f"{row['run']} (incident)", f"{row['run']}（真实事件）") if row["incident"] else row["run"],
+            row["began"] or "?",
+            row["verdict"] or "-",
+            Text("yes", "是") if row["open"] else NOTHING,
+        )
         for row in run_rows(runs)
     )
     return Table(columns, rows)
@@ -156,6 +162,12 @@ def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
         for event in failovers
     )
     return Table(columns, rows, title=Text("\nAutomatic failovers", "\n自动切换记录"))
+
+
+def _find_incident(run: RecordedRun) -> str | None:
+    """Return the ID of the incident that a run belongs to, which is the name of its first run."""
+    incident = run.events[0].data.get("incident") if run.events else None
+    return next((one["run"] for one in incident["earlier"]), run.name) if incident else None
 
 
 def _find_verdict(run: RecordedRun) -> str | None:

@@ -57,11 +57,11 @@ class Rehearsal:
 def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal]:
     """Yield a result for each kind of failure and each database or application that a drill run tested.
 
-    Yields nothing if the journal `events` end before the first fault or switchover.
+    Yields nothing if the journal `events` end before the first fault or switchover, or belong to an incident.
     """
     record = RunRecord(tuple(events))
     script, facts = record.facts.get("script"), record.facts
-    if not script or record.fault_t is None:
+    if not script or record.fault_t is None or "incident" in facts:
         return
     faults = [
         ActiveFault(one["fault"], one["target"]["kind"], one["target"]["name"])

@@ -32,7 +32,10 @@ from govcloud.text import Text
 
 @dataclass(frozen=True)
 class DrillResult:
-    """The result of a finished drill: its verdict and reasons, its directory, and its report as JSON and HTML."""
+    """The result of a finished drill: its verdict and reasons, its directory, and its report as JSON and HTML.
+
+    For an incident, `verdict` says only how the plan went, which decides the exit code; the report has the incident's.
+    """
 
     verdict: str
     reasons: Sequence[Mapping[str, str]]

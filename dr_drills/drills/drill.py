@@ -21,6 +21,7 @@ from dr_drills.drills.gates import require_executable_plan, require_injectable_f
 from dr_drills.drills.guards.policy import require_permitted
 from dr_drills.drills.healing import heal_run
 from dr_drills.drills.history import has_made_changes, has_run_ended, is_production_run
+from dr_drills.drills.incident_opening import build_incident_facts, describe_witnesses, note_outage
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabCommandRunner, LabFaultInjector, OutOfBandAccess
 from dr_drills.drills.leftovers import describe_clean_command, has_leftovers
 from dr_drills.drills.planning import DrillOptions, PlannedDrill, describe_operator, plan_resolved_scenario
@@ -77,11 +78,15 @@ def hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCal
 
 
 @contextmanager
-def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) -> Iterator[ActiveRun]:
+def start_run(
+    planned: PlannedDrill, options: DrillOptions, note: NoteCallback, *, is_incident: bool = False
+) -> Iterator[ActiveRun]:
     """Check a drill's preconditions, take the drill lock, create the journal, and yield the run, ready to execute.
 
-    Raises GateRefused if a precondition fails, for example a stale plan, a missing approval or a closed time window.
+    With `is_incident`, the plan recovers from a real failure and gets an incident report. Raises GateRefused if a
+    precondition fails, for example a stale plan, a missing approval or a closed time window.
     """
+    seen_down = note_outage(planned) if is_incident else {}  # first, because an approval may still be missing
     scope = build_scope_facts(planned, options.excluded_applications)
     require_injectable_faults(planned)
     require_executable_plan(planned, options.plan)
@@ -98,8 +103,11 @@ def start_run(planned: PlannedDrill, options: DrillOptions, note: NoteCallback) 
     with hold_drill_lock(connection.state_directory, f"govcloud drill run {name}", note) as folder:
         require_no_open_run(folder, for_recovery=is_recovery)
         ends_at = None if is_recovery else require_permitted(planned, production=is_production).ends_at
-        # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
         run, facts = generate_run_name(name), planned.build_facts() | scope
+        facts["witnesses"] = describe_witnesses(options.attestation_files)
+        if is_incident:
+            facts["incident"] = build_incident_facts(planned, seen_down)
+        # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
         with (
             allow_interrupts(0),
             Journal.begin(folder / run, run, facts, targets=get_journal_replicas(connection)) as journal,
@@ -131,7 +139,8 @@ def resume_run(
         if is_production_run(recorded.events):
             connection.lab = None
         ends_at = None if for_recovery else _require_permitted_to_resume(connection, recorded, resolved)
-        with allow_interrupts(0), Journal.resume(recorded.folder, describe_operator(), targets=replicas) as journal:
+        facts = {**describe_operator(), "witnesses": describe_witnesses(options.attestation_files)}
+        with allow_interrupts(0), Journal.resume(recorded.folder, facts, targets=replicas) as journal:
             yield ActiveRun(connection, resolved, journal, approvals, ends_at, is_stoppable=not for_recovery)
 
 

@@ -22,9 +22,11 @@ from dr_drills.evidence.journal.event import Event
 from dr_drills.failover.drivers import DatabaseDriver
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from dr_drills.failover.postgresql import NO_SSH_TEXT
+from dr_drills.incidents.host_records import HostRecordReader
 from dr_drills.time_source import TimeSource
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
+from inventories.components import DATABASE_COMPONENTS
 
 EventCallback = Callable[[Event], None]
 NoteCallback = Callable[[Text], None]
@@ -52,6 +54,7 @@ class RunEnvironment:
     applications: ApplicationSelection | None = None
     supervisor: DrillSupervisor = field(default_factory=DrillSupervisor)
     flows: FlowWatch | None = None
+    host_records: HostRecordReader | None = None
 
 
 def build_run_environment(
@@ -65,6 +68,7 @@ def build_run_environment(
     affected, excluded = facts.get("affected_applications"), facts.get("excluded_applications", ())
     applications = select_applications(connection, services, folder, listener.note, affected, excluded)
     connection.application_workload = applications.workload
+    servers = [host for host in connection.fleet.running(*DATABASE_COMPONENTS) if host.service in services]
     return RunEnvironment(
         driver=build_database_driver(connection, listener.note),
         workload=CloudWorkload(connection, run, services),
@@ -77,6 +81,7 @@ def build_run_environment(
         clock=time,
         applications=applications,
         flows=FlowWatch(connection, services) if connection.cloud.data_flows else None,
+        host_records=HostRecordReader(servers, connection.hosts, connection.credentials) if connection.hosts else None,
     )
 
 

@@ -49,6 +49,7 @@ from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
 from dr_drills.faults.active_fault import ActiveFault
+from dr_drills.incidents.run_hooks import IncidentHooks
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from dr_drills.workloads.objects import RESPONSE_TIMEOUT_S
 from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
@@ -72,12 +73,8 @@ class RunController:
     def __init__(
         self, resolved: ResolvedScenario, environment: RunEnvironment, journal: Journal, approvals: RunApprovals
     ) -> None:
-        self._resolved, self._environment, self._approvals, self._folder = (
-            resolved,
-            environment,
-            approvals,
-            journal.folder,
-        )
+        self._resolved, self._environment = resolved, environment
+        self._approvals, self._folder = approvals, journal.folder
         self._workload, self._clock, self._note = environment.workload, environment.clock, environment.listener.note
         self._log = RunLog(journal, environment.listener.on_event, self._clock.monotonic)
         self._executor = PlanExecutor(
@@ -91,6 +88,7 @@ class RunController:
         applications = environment.applications or select_no_applications(journal.folder)
         self._applications = ApplicationWatch(applications, resolved, self._log, self._clock, self._note)
         self._counter = LossCounter(resolved, environment, self._log, self._applications, journal.folder)
+        self._incident = IncidentHooks(self._log, environment.host_records, journal.folder)
 
     def run(self) -> str:
         """Execute the remaining phases and return the verdict. Heals the faults and ends the run even on failure.
@@ -99,7 +97,8 @@ class RunController:
         The first signal stops the run; later signals do not interrupt healing.
         """
         if has_run_ended(self._log.events):
-            return str(self._log.events[-1].data.get("verdict", "unknown"))
+            ended = self._log.events[-1].data
+            return str(ended.get("plan_verdict", ended.get("verdict", "unknown")))
         with allow_interrupts(0):
             try:
                 act_or_undo(self._run_phases, self._abort)
@@ -110,9 +109,13 @@ class RunController:
     def _run_phases(self) -> None:
         adopt_unrecorded_faults(self._log, self._environment.injector, self._resolved.faults)
         if not has_made_changes(self._log.events):
-            self._check_health_gate()
+            if self._incident.is_incident:  # `recover` has just diagnosed the cloud, so it needs no health gate.
+                self._incident.record_commits()
+            else:
+                self._check_health_gate()
         self._record_approval()
-        self._prepare_markers()
+        if not self._incident.began_in_outage:
+            self._prepare_markers()
         self._uploads = self._counter.objects.run_uploads() if self._counter.objects else None
         uploads, attempt_log = self._uploads or nullcontext(), self._folder / ATTEMPTS_FILE
         lag = self._counter.flows.sample_lag() if self._counter.flows else nullcontext()
@@ -120,6 +123,8 @@ class RunController:
             self._run_observed_phases(
                 ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.is_recovery)
             )
+        if not self._resolved.ends_degraded:
+            self._incident.record_saved_copies()
         self._counter.count_losses(self._rejoin_s)
 
     def _prepare_markers(self) -> None:
@@ -132,7 +137,8 @@ class RunController:
         except GovcloudError as error:
             if not has_made_changes(self._log.events) and not self._resolved.scenario.is_recovery:
                 raise
-            self._note(Text(error.say("en"), error.say("zh")))
+            if not self._incident.is_incident:  # Its report says whether a write was acknowledged.
+                self._note(Text(error.say("en"), error.say("zh")))
 
     def _run_observed_phases(self, waiter: ClientWaiter) -> None:
         try:
@@ -182,7 +188,7 @@ class RunController:
         is_new = not has_made_changes(events)
         active = set() if is_new else injector.in_force()
         heals_next = should_skip_recovery(events, all_faults_active=all(fault.key in active for fault in faults))
-        if is_new:
+        if is_new and not self._incident.began_in_outage:
             self._measure_baseline(waiter)
         with self._environment.monitor.observe_sites(self._decider.sites_to_confirm) as observers:
             if is_new:
@@ -301,7 +307,8 @@ class RunController:
 
     def _rejoin(self, waiter: ClientWaiter) -> None:
         if self._resolved.ends_degraded:
-            self._note(suggest_next_step(self._log.events))
+            if not self._incident.is_incident:  # `recover` is still running, and says itself what comes next.
+                self._note(suggest_next_step(self._log.events))
             return
         if self._errors and self._resolved.scenario.is_recovery:  # The plan failed, so waiting would change nothing.
             return
@@ -378,7 +385,7 @@ class RunController:
         verdict, reasons = self._workload.compute_verdict(self._log.events)
         if self._errors and verdict == "pass":
             verdict = "unknown"
-        self._log.write(EventKind.RUN_ENDED, "", verdict=verdict, reasons=[*self._errors, *reasons])
+        self._incident.end_run(verdict, reasons, self._errors)
         return verdict
 
 

@@ -73,3 +73,4 @@ class RunAccount:
     problems: list[Text]
     not_tested: list[Text]
     references: Mapping[str, Text]
+    is_incident: bool = False

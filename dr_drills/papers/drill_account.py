@@ -8,10 +8,10 @@ from datetime import datetime
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event
-from dr_drills.evidence.report import words
+from dr_drills.evidence.report import incident_text, words
 from dr_drills.papers.account import ENVIRONMENTS, RunAccount, RunKind
 from dr_drills.papers.drill_log import list_log_entries, name_fault
-from dr_drills.papers.paper import CellPart, GridTable, PaperBlock, PaperCell, StyledText
+from dr_drills.papers.paper import CellPart, FieldTable, GridTable, PaperBlock, PaperCell, StyledText
 from dr_drills.papers.participants import list_owning_departments
 from dr_drills.papers.verification import Verification
 from dr_drills.papers.wording import (
@@ -61,6 +61,8 @@ def build_drill_account(
     facts = events[0].data
     script = facts.get("script") or {}
     measured = [entry for entry in report.get("applications", ()) if not entry["not_measured"]]
+    incident = report.get("incident")
+    details = _list_incident_blocks(incident) if incident else _list_application_blocks(measured, verification)
     # A stopped run has no measurements, but it still affected every application that depends on its databases.
     affected = add_dependents(cloud, {"service": script.get("services", ())})["service"]
     names = {*affected, *(one["service"] for one in report["outages"])}
@@ -79,11 +81,12 @@ def build_drill_account(
         operator=str(report["operator"] or ""),
         verdict=report["verdict"],
         log=list(list_log_entries(cloud, events)),
-        results=[_build_indicator_table(report, verification), *_list_application_blocks(measured, verification)],
+        results=[_build_indicator_table(report, verification), *details],
         criteria=[(_name_rule(one), capitalize(read_text(one)), one["verdict"]) for one in report["reasons"]],
         problems=[_describe_problem(one) for one in report["reasons"] if one["verdict"] != "pass"],
         not_tested=list(_list_not_tested(report, facts)),
-        references=_collect_references(report),
+        references={} if incident else _collect_references(report),
+        is_incident=bool(incident),
     )
 
 
@@ -138,6 +141,21 @@ def _describe_limit(seconds: float | None) -> Text:
         return NOT_RECORDED
     limit = format_limit(seconds)
     return Text(f"At most {limit.en}", f"不超过 {limit.zh}")
+
+
+def _list_incident_blocks(incident: Report) -> Iterator[PaperBlock]:
+    """Yield the users' outage and data loss, the saved transactions and the decisions."""
+    rows: list[list[tuple[Text, PaperCell]]] = [
+        [(capitalize(label), text)] for label, text in incident_text.list_findings(incident)
+    ]
+    for copy in incident["saved"]:
+        where: list[CellPart] = [
+            capitalize(incident_text.describe_saved_copy(copy)),
+            StyledText(copy["command"], "code"),
+        ]
+        rows.append([(Text("Saved", "已保存"), where)])
+    rows.append([(Text("Decisions", "决策"), list(map(incident_text.describe_decision, incident["decisions"])))])
+    yield FieldTable(rows)
 
 
 def _list_application_blocks(measured: Sequence[Report], verification: Verification) -> Iterator[PaperBlock]:

@@ -216,7 +216,7 @@ def _describe_approval(_cloud: Cloud, event: Event, _later: Sequence[Event]) -> 
 def _describe_incident(_cloud: Cloud, event: Event, _later: Sequence[Event]) -> _Line:
     """Describe any other event, such as a resume or the loss of etcd, so that none is left out of the record."""
     label = capitalize(words.KINDS.get(event.kind, Text(event.kind, event.kind)))
-    is_unexpected = event.kind not in {EventKind.STORE_BACK, EventKind.STEP_WAITING}
+    is_unexpected = event.kind not in {EventKind.STORE_BACK, EventKind.STEP_WAITING, EventKind.HOSTS_READ}
     return _Line([label, *_list_details(event.data, "reason")], "", is_unexpected)
 
 

@@ -92,6 +92,10 @@ _ENVIRONMENT_NOTICES = {
     ),
 }
 _RECOVERY_NOTICE = Text("This was a real operation, not a drill.", "本次为实际操作，不是演练。")
+_INCIDENT_NOTICE = Text(
+    "This was the recovery from a real failure, not a drill. The results cover the whole incident.",
+    "本次为真实故障的恢复，不是演练；各项结果涵盖整个事件。",
+)
 _UNCONFIRMED_NOTICE = Text(
     "The evidence could not be fully verified, so no result in this document counts as a pass. See "
     "the section on evidence.",
@@ -132,7 +136,7 @@ def build_run_papers(run: StoredRun) -> dict[str, Paper]:
 
 def _list_notices(run: StoredRun, account: RunAccount) -> Iterator[StyledText]:
     if account.kind is RunKind.RECOVERY:
-        yield StyledText(_RECOVERY_NOTICE, "plain")
+        yield StyledText(_INCIDENT_NOTICE if account.is_incident else _RECOVERY_NOTICE, "plain")
     if notice := _ENVIRONMENT_NOTICES.get(account.environment):
         yield StyledText(notice, "unknown")
     if run.verification.state is EvidenceState.UNCONFIRMED:

@@ -52,6 +52,7 @@ def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
         "evidence",
         "failover",
         "faults",
+        "incidents",
         "drills",
         "coverage",
         "papers",

@@ -31,6 +31,7 @@ class EventKind(StrEnum):
     APPROVAL = "approval"
     HEAL_INTENT = "heal-intent"
     HEALED = "healed"
+    HOSTS_READ = "hosts-read"
     MEASURED = "measured"
     RUN_ENDED = "run-ended"
     TORN_TAIL = "torn-tail"

@@ -1,4 +1,4 @@
-"""Builds a drill's JSON report from its journal events. No I/O."""
+"""Builds the JSON report of a drill or incident from its journal events. No I/O."""
 
 from __future__ import annotations
 
@@ -11,9 +11,12 @@ from dr_drills.evidence.journal.verify import JournalFinding
 from dr_drills.evidence.report.application_rules import build_application_entries
 from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.client_lanes import build_application_lanes, build_client_lanes
+from dr_drills.evidence.report.incident import build_incident
+from dr_drills.evidence.report.incident_rules import judge_incident
 from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION, RunRecord
 from dr_drills.evidence.report.rules import VerdictInput, evaluate_verdict
 from dr_drills.workloads.attempts import Attempt
+from health.verdicts import Verdict, combine_verdicts
 
 REPORT_FORMAT = 1
 RUN_METADATA_KEYS = (
@@ -52,7 +55,7 @@ def build_drill_report(
     run is unfinished, a fault is not confirmed as healed, or the journal is corrupt.
     """
     record = RunRecord(tuple(events), revision)
-    verdict, reasons = evaluate_verdict(VerdictInput(record, findings, attempts))
+    verdict, reasons = _judge_run(VerdictInput(record, findings, attempts))
     measured, applications = record.measured, build_application_entries(record)
     longest = summarize_outages(measured.get("whole"), measured.get("early") or ())
     return {
@@ -62,6 +65,7 @@ def build_drill_report(
         **{name: record.facts[name] for name in OPTIONAL_METADATA_KEYS if name in record.facts},
         "verdict": str(verdict),
         "reasons": reasons,
+        **({"incident": incident} if (incident := build_incident(record)) else {}),
         **_get_run_times(record),
         "fault_t": record.fault_t,
         "whole": measured.get("whole"),
@@ -86,9 +90,22 @@ def build_drill_report(
     }
 
 
-def compute_final_verdict(events: Sequence[Event], attempts: Sequence[Attempt]) -> tuple[str, list[dict[str, str]]]:
-    """Return the verdict to record in the run-ended event, and {rule, en, zh} for each rule that did not pass."""
-    verdict, results = evaluate_verdict(VerdictInput(RunRecord(tuple(events)), (), attempts), ended=False)
+def _judge_run(run: VerdictInput, *, ended: bool = True) -> tuple[Verdict, list[dict[str, Any]]]:
+    verdict, reasons = evaluate_verdict(run, ended=ended)
+    if judged := judge_incident(run.record, reasons):
+        return combine_verdicts(Verdict(one["verdict"]) for one in judged), judged
+    return verdict, reasons
+
+
+def compute_final_verdict(
+    events: Sequence[Event], attempts: Sequence[Attempt], *, as_incident: bool = False
+) -> tuple[str, list[dict[str, str]]]:
+    """Return the verdict to record in the run-ended event, and {rule, en, zh} for each rule that did not pass.
+
+    Without `as_incident`, a real recovery is judged like a drill: only by what happened while its plan ran.
+    """
+    judge = _judge_run if as_incident else evaluate_verdict
+    verdict, results = judge(VerdictInput(RunRecord(tuple(events)), (), attempts), ended=False)
     not_passed = [
         {name: result[name] for name in ("rule", "en", "zh")} for result in results if result["verdict"] != "pass"
     ]

@@ -86,5 +86,5 @@ def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[
             str(report.get("topology_sha256") or ""),
         )
         for report in documents
-        if report.get("run") and report.get("scenario") and report.get("ended")
+        if report.get("run") and report.get("scenario") and report.get("ended") and "incident" not in report
     )

@@ -40,7 +40,7 @@ APPLICATION_METRICS: MetricReaders = {
 def render_report_metrics(home: StateDirectory) -> str:
     # Use the label `database`, because Prometheus already adds `service` to every target.
     rehearsals = ({**report, "database": report["service"]} for report in read_rehearsal_reports(home))
-    reports = read_drill_reports(home)
+    reports = [report for report in read_drill_reports(home) if "incident" not in report]
     drills = (*render_metric_lines("drill", "scenario", DRILL_METRICS, reports), *_render_application_lines(reports))
     return "".join((*drills, *render_metric_lines("restore_rehearsal", "database", REHEARSAL_METRICS, rehearsals)))
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from dr_drills.evidence.report import words
+from dr_drills.evidence.report import incident_text, words
 from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.site_map import BOX_H, BOX_W, build_site_map
 from dr_drills.evidence.report.timeline import LABEL_COLUMN_WIDTH, PHASE_H, WIDTH, build_timeline_panels
@@ -32,6 +32,7 @@ def render_report_html(document: Mapping[str, Any]) -> str:
         "d": document,
         "verdict": words.VERDICTS[document["verdict"]],
         "words": words,
+        "sentences": incident_text,
         "style_hash": compute_style_hash(),
         "told": _list_rules_not_passed(document),
     }

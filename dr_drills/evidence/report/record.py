@@ -11,11 +11,11 @@ from typing import Any
 from dr_drills.evidence.journal.event import JSON, Event, EventKind, find_outage_start_event
 
 ReportEntry = dict[str, JSON]
-FIRST_REVISION, RULES_REVISION = 1, 2
+FIRST_REVISION, RULES_REVISION = 1, 3
 """The revisions of the rules that turn a journal into a report. A stored report is verified under its own revision.
 
 Any change to the verdicts, figures or markup for an existing journal needs a new revision, and the earlier ones must
-stay reproducible. Revision 2 adds R19 and leads with the longest outage.
+stay reproducible. Revision 2 adds R19 and leads with the longest outage. Revision 3 adds incident reports.
 """
 DECISION_GATES = frozenset({"two-observers", "by-cluster", "by-person"})
 """Ids of the `gate` events that record who decided on a failover. Other `gate` events record a health check."""

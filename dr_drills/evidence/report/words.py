@@ -32,6 +32,7 @@ KINDS: dict[str, Text] = {
     "approval": Text("approval", "批准"),
     "heal-intent": Text("about to heal fault", "即将撤除故障"),
     "healed": Text("fault healed", "故障已撤除"),
+    "hosts-read": Text("read the hosts' own records", "读取主机自身的记录"),
     "measured": Text("measured", "测量"),
     "run-ended": Text("run ended", "演练结束"),
     "torn-tail": Text("incomplete line removed", "截去残缺行"),

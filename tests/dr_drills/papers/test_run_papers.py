@@ -15,6 +15,7 @@ from dr_drills.evidence.journal.event import EventKind, encode_events
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.papers.drill_log import ACTION_LABELS
 from dr_drills.papers.forms import EVALUATION_ITEMS
+from tests.dr_drills.evidence.report import incidents
 from tests.dr_drills.evidence.report.runs import Builder, measured, without
 from tests.dr_drills.papers.town import NAME, NOT_TESTED, RUN, SCRIPT, TEST_RUN, Town, build_drill
 from topology.planning.steps import StepAction
@@ -226,3 +227,16 @@ def test_test_failover_reports_what_is_open(town: Town, changes: dict, result: s
     (run,) = town.write(TEST_RUN).runs
 
     assert (run.result, len(run.account.problems)) == (result, problems)
+
+
+def test_incident_papers_give_the_users_loss_and_not_the_test_rows(town: Town) -> None:
+    """They also name the first run and the witness."""
+    events = incidents.build_failback(incidents.build_failover(), cloud=NAME)
+    town.add_drill(events)
+
+    (run,) = town.write(incidents.SECOND_RUN).runs
+
+    summary = town.read(f"{incidents.SECOND_RUN}/summary")
+    assert run.result == "fail"
+    assert all(part in summary for part in (incidents.FIRST_RUN, incidents.COPY["command"], "wu.min"))
+    assert "of 731" not in summary

@@ -1,0 +1,91 @@
+"""Reads the database hosts' own records for an incident report: their last commits, clocks and saved transactions.
+
+The module of each database kind in this package has `read_commits`, `list_saved_copies` and `count_transactions`.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.report.incident import ServiceEvidence
+from dr_drills.evidence.report.incident_runs import AFTER, BEFORE, list_incident_runs, parse_time
+from dr_drills.evidence.report.record import RunRecord
+from dr_drills.evidence.run_log import RunLog
+from dr_drills.failover.hosts.interfaces import CommandRunner
+from govcloud.parallel import Unknown, call_parallel
+from health.probes.credentials import ProbeCredentials
+from inventories.fleet import Host
+from topology.derived.service_kind import import_kind_module
+
+OUTAGE_TIMEOUT_S, TIMEOUT_S = 4.0, 15.0
+"""How long the hosts may take. While the service is down, the wait adds to the outage."""
+HostReading = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class HostRecordReader:
+    """Writes what the database `servers` of a recovery have recorded to its journal. A silent host stops nothing."""
+
+    servers: Sequence[Host]
+    hosts: CommandRunner
+    credentials: ProbeCredentials
+
+    def record_commits(self, log: RunLog) -> None:
+        """Record when the hosts last committed, before a promotion or a rewind changes that."""
+        runs = list_incident_runs(RunRecord(log.events))
+        run, is_down = runs[-1], bool(runs[-1]["seen_down"])
+        servers = [one for one in self.servers if not is_down or one.site == run["to"] or one.site not in run["lost"]]
+
+        def read(server: Host) -> HostReading:
+            kept_at = ServiceEvidence(server.service, runs).kept_at
+            commits = _load_engine(server).read_commits(self, server, kept_at)
+            return {"commits": commits, "skew_s": self._measure_clock(server)[1]}
+
+        readings = _read_each(servers, read, OUTAGE_TIMEOUT_S if is_down else TIMEOUT_S)
+        rows = [{"host": one.name, "site": one.site, "service": one.service, **readings[one]} for one in servers]
+        log.write(EventKind.HOSTS_READ, BEFORE, hosts=rows)
+
+    def record_saved_copies(self, log: RunLog) -> None:
+        """Record the copies that were saved since the incident's first known run, by a step or by a host itself."""
+        record = RunRecord(log.events)
+        began = parse_time(list_incident_runs(record)[0]["began"])
+        by_steps = {(copy["host"], copy["path"]) for entry in record.saved for copy in entry["copies"]}
+
+        def read(server: Host) -> HostReading:
+            copies = _load_engine(server).list_saved_copies(self, server)
+            since = began + self._measure_clock(server)[0]
+            own = (one for one in copies if one["saved_at"] >= since or (server.name, one["path"]) in by_steps)
+            return {"copies": [{"host": server.name, **one} for one in own]}
+
+        readings, services = _read_each(self.servers, read, TIMEOUT_S), {}
+        for name, server in {one.service: one for one in self.servers}.items():
+            own = {one.name: reading for one, reading in readings.items() if one.service == name}
+            copies = [copy for reading in own.values() for copy in reading.get("copies", ())]
+            errors = {host: reading["error"] for host, reading in own.items() if "error" in reading}
+            count, is_exact = _load_engine(server).count_transactions(copies)
+            total = {"transactions": None if errors and not copies else count, "exact": is_exact and not errors}
+            services[name] = {"copies": copies, "errors": errors, **total}
+        log.write(EventKind.HOSTS_READ, AFTER, services=services)
+
+    def _measure_clock(self, server: Host) -> tuple[float, float]:
+        """Return how far the host's clock is ahead of this machine's at least, and how far they may be apart."""
+        asked = time.time()
+        shown = float(self.hosts.run(server.name, ("date", "+%s.%N"), OUTAGE_TIMEOUT_S))
+        answered = time.time()
+        return shown - answered, round(max(abs(shown - asked), abs(shown - answered)), 3)
+
+
+def _load_engine(server: Host) -> Any:
+    return import_kind_module(__package__, server.kind)
+
+
+def _read_each(
+    servers: Sequence[Host], read: Callable[[Host], HostReading], timeout_s: float
+) -> Mapping[Host, HostReading]:
+    results = call_parallel({one: partial(read, one) for one in servers}, timeout_s)
+    return {host: {"error": one.reason.en} if isinstance(one, Unknown) else one for host, one in results.items()}

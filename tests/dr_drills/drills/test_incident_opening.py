@@ -1,0 +1,45 @@
+"""A recovery continues the open incident of its databases, and no other."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from dr_drills.drills.incident_opening import list_earlier_runs
+from dr_drills.drills.runs import RecordedRun
+from dr_drills.evidence.journal.event import EventKind
+from tests.dr_drills.evidence.report.incidents import FIRST_RUN, SERVICE, build_failback, build_failover
+from tests.dr_drills.evidence.report.runs import site_lost, without
+
+
+def find_earlier(*journals, services=(SERVICE,), down=()):
+    runs = [RecordedRun("run", Path(), events) for events in journals]
+    return [one["run"] for one in list_earlier_runs(runs, services, down)]
+
+
+def test_failback_continues_the_open_incident_of_its_service():
+    """An unreadable journal is passed over."""
+    assert find_earlier(build_failover()) == [FIRST_RUN]
+    assert find_earlier(build_failover(), services=("other-db",)) == []
+    assert find_earlier(()) == []
+
+
+def test_completed_incident_is_not_continued():
+    """An interrupted failback has not completed it."""
+    first = build_failover()
+
+    assert find_earlier(first, build_failback(first)) == []
+    assert len(find_earlier(first, without(build_failback(first), EventKind.RUN_ENDED))) == 2
+
+
+def test_incident_is_not_continued_after_another_run_changed_the_service():
+    """A run for another service does not matter."""
+    assert find_earlier(build_failover(), site_lost(script={"services": [SERVICE]})) == []
+    assert find_earlier(build_failover(), site_lost(script={"services": ["other-db"]})) == [FIRST_RUN]
+
+
+def test_new_outage_opens_a_new_incident_but_a_second_attempt_does_not():
+    """The difference is whether a write was acknowledged in between."""
+    failed = without(build_failover(), EventKind.STEP_DONE, EventKind.MEASURED)
+
+    assert find_earlier(build_failover(), down=[SERVICE]) == []
+    assert find_earlier(failed, down=[SERVICE]) == [FIRST_RUN]
