@@ -8,10 +8,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from commands.dashboard.outage_rows import format_span, group_outages
-from commands.drill.events import format_event
+from commands.drill.events import format_event, format_incident_event
 from commands.pages import load_page_templates
 from commands.status.summary import APPLICATION_LABELS, HEALTH_LABELS, sort_applications, summarize_status
 from govcloud.text import Text
@@ -39,7 +40,7 @@ _MAP_STATES = {"pass": "well", "fail": "lost", "unknown": "unmeasured"}
 
 def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
     """Return the page in one language, with only the applications and past runs that contain `search`."""
-    from dr_drills.evidence.report import site_map, timeline, words
+    from dr_drills.evidence.report import incident_text, site_map, timeline, words
 
     cloud, status, history = monitor.target.workspace.cloud, monitor.status.value, monitor.history.value
     wanted, runs = search.strip().casefold(), history.runs.values() if history else ()
@@ -63,6 +64,7 @@ def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
         "labels": HEALTH_LABELS | APPLICATION_LABELS,
         "roles": ROLE_LABELS,
         "words": words,
+        "incident_text": incident_text,
         "box": (site_map.BOX_W, site_map.BOX_H),
         "axis": (timeline.WIDTH, timeline.LABEL_COLUMN_WIDTH),
         "local": partial(to_local_time, cloud),
@@ -167,6 +169,7 @@ def _build_map(cloud: Cloud, status: CloudStatus) -> SiteMap:
 
 
 def _describe_progress(progress: RunProgress) -> dict[str, Any]:
+    from dr_drills.evidence.report.incident import build_incident
     from dr_drills.evidence.report.timeline import build_timeline_panels
 
     record = progress.run.record
@@ -181,4 +184,7 @@ def _describe_progress(progress: RunProgress) -> dict[str, Any]:
             ],
         }
     )
-    return {"panel": panel}
+    describe = format_incident_event if progress.run.is_incident else format_event
+    events = (one for one in reversed(record.events) if one.kind not in {"phase-began", "phase-ended", "gate"})
+    latest = list(islice(((one, text) for one in events if (text := describe(one))), 3))
+    return {"panel": panel, "incident": build_incident(record), "latest_events": latest[::-1]}

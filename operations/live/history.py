@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from dr_drills.coverage.load import list_all_rehearsals
 from dr_drills.coverage.rehearsals import Rehearsal
@@ -15,6 +15,7 @@ from dr_drills.evidence.isolated_failovers import ISOLATED_FAILOVERS_FOLDER, rea
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.report.files import REPORT_HTML, REPORT_JSON
 from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER
+from dr_drills.evidence.report.incident import build_incident
 from dr_drills.evidence.report.words import FLOW_RUNS, RESTORES
 from govcloud.home import StateDirectory
 from govcloud.text import Text
@@ -23,7 +24,10 @@ from operations.live.journals import FollowedRun
 
 
 class PastRun(NamedTuple):
-    """A finished drill, recovery, restore or test failover. `page` is its HTML report, if this machine has one."""
+    """A finished drill, recovery, restore or test failover. `page` is its HTML report, if this machine has one.
+
+    A recovery has `incident` instead of `measured`, because its test clients began only after the failure.
+    """
 
     name: str
     title: Text
@@ -31,6 +35,7 @@ class PastRun(NamedTuple):
     verdict: str
     page: Path | None = None
     measured: Event | None = None
+    incident: dict[str, Any] | None = None
 
 
 class RunHistory(NamedTuple):
@@ -64,8 +69,9 @@ class HistoryReader:
 def _describe_drill(run: FollowedRun) -> PastRun:
     record = run.record
     verdict = record.ended.data.get("verdict", "unknown") if record.ended else "unknown"
-    began, measured = datetime.fromisoformat(record.events[0].at), record.find_last(EventKind.MEASURED)
-    return PastRun(run.name, run.title, began, verdict, run.folder and _find_page(run.folder), measured)
+    began, incident = datetime.fromisoformat(record.events[0].at), build_incident(record)
+    measured = None if incident else record.find_last(EventKind.MEASURED)
+    return PastRun(run.name, run.title, began, verdict, run.folder and _find_page(run.folder), measured, incident)
 
 
 def _list_other_runs(home: StateDirectory) -> Iterator[PastRun]:

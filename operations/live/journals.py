@@ -50,7 +50,8 @@ class FollowedRun(NamedTuple):
     @property
     def title(self) -> Text:
         title = self.record.facts.get("title") or {}
-        return Text(title.get("en") or self.name, title.get("zh") or self.name)
+        en, zh = title.get("en") or self.name, title.get("zh") or self.name
+        return Text(f"Incident: {en}", f"故障事件：{zh}") if self.is_incident else Text(en, zh)
 
 
 class JournalFollower:

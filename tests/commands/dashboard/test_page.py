@@ -10,13 +10,17 @@ import pytest
 
 from commands.dashboard.page import render_dashboard
 from dr_drills.drills.runs import get_drills_directory
+from dr_drills.evidence.journal.event import EventKind
+from dr_drills.evidence.report.incident import build_incident
+from dr_drills.evidence.report.incident_text import describe_loss, describe_outage
+from dr_drills.evidence.report.record import RunRecord
 from govcloud.locks import hold_cloud_lock
 from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
 from tests.dr_drills import city
-from tests.dr_drills.evidence.report import runs
+from tests.dr_drills.evidence.report import incidents, runs
 from tests.dr_drills.evidence.report.folders import write_run
-from tests.dr_drills.evidence.report.runs import attempts, site_lost
+from tests.dr_drills.evidence.report.runs import attempts, site_lost, without
 
 NO_PRIMARY = city.swapped(read_patroni, {city.PRIMARY: city.SHUT})
 
@@ -24,7 +28,9 @@ NO_PRIMARY = city.swapped(read_patroni, {city.PRIMARY: city.SHUT})
 @pytest.fixture
 def just_now(monkeypatch):
     """The synthetic runs began five minutes ago."""
-    monkeypatch.setattr(runs, "START", datetime.now(UTC) - timedelta(minutes=5))
+    start = datetime.now(UTC) - timedelta(minutes=5)
+    for module in (runs, incidents):
+        monkeypatch.setattr(module, "START", start)
 
 
 def render_part(monitor, name, search=""):
@@ -150,3 +156,36 @@ def test_saved_writes_stay_until_their_host_reports_them_reviewed(monitor):
 
     monitor.observe(city.well())
     assert path not in render_dashboard(monitor, "en", "")
+
+
+def test_recovery_shows_the_users_outage_and_loss_and_not_its_test_clients(monitor, just_now):
+    """Its clients saw 6 s and lost 0 of 731 rows. The failback adds the saved copy."""
+    folder, failover = get_drills_directory(monitor.target.workspace.home), incidents.build_failover()
+
+    for name, events in (("first", failover), ("second", incidents.build_failback(failover))):
+        write_run(folder / name, without(events, EventKind.STEP_INTENT), ())
+        monitor.observe(city.well())
+        incident = build_incident(RunRecord(events))
+        for part in (render_part(monitor, "run-state"), render_part(monitor, "reports")):
+            assert "Incident" in part
+            assert describe_outage(incident).en in part
+            assert describe_loss(incident).en in part
+        assert "rows lost" not in render_dashboard(monitor, "en", "")
+        assert "丢失记录" not in render_dashboard(monitor, "zh", "")
+
+    assert incidents.PATH in render_part(monitor, "run-state")
+
+
+def test_unfinished_recovery_is_shown_with_the_outage_and_does_not_explain_it(monitor, just_now):
+    """While it runs, nobody is told to start another. Once it is interrupted, `recover` continues it."""
+    folder = get_drills_directory(monitor.target.workspace.home) / "first"
+    write_run(folder, incidents.build_failover()[:4], ())
+
+    with hold_cloud_lock(folder / "lock", "recover"):
+        monitor.observe(NO_PRIMARY)
+    assert "citizen-db" in render_part(monitor, "outages")
+    assert "lin.wei" in render_part(monitor, "outage-action")
+    assert "govcloud" not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
+
+    monitor.observe(NO_PRIMARY)
+    assert re.findall(r"govcloud (\w+)", render_part(monitor, "run-state")) == ["recover"]
