@@ -25,6 +25,7 @@ SAMPLES: dict[str, dict[str, Any]] = {
     "f3564a6/oldcity": {},
     "389f4449/drill": UNMEASURED,
     "389f4449/synthetic": {**UNMEASURED, "outage petitions-hotline": (18.1, 42.7)},
+    "fea55a82/drill": {},
 }
 
 
