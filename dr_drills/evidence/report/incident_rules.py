@@ -57,7 +57,7 @@ def _judge_services(incident: Figures, judge: Callable[[Figures, IncidentRun], R
     results, runs = {}, incident["runs"]
     for name, figures in incident["services"].items():
         results[name] = judge(figures, next((run for run in reversed(runs) if name in run["seen_down"]), runs[-1]))
-    texts = (Text(f"{name}: {one.message.en}", f"{name}：{one.message.zh}") for name, one in results.items())
+    texts = (Text(f"database {name}: {one.message.en}", f"{name}：{one.message.zh}") for name, one in results.items())
     return RuleResult(combine_verdicts(one.verdict for one in results.values()), join_texts(*texts))
 
 

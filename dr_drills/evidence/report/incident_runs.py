@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event, EventKind
+from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.record import RunRecord
 from govcloud.text import Text
 
@@ -45,6 +46,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
     # Only a plan with an approved promotion rules out that the cluster recovered by itself at an earlier step.
     promotion = next((event for event in events if event.row == "promote" and record.approvals), events[0])
     restored = {name: at for name in script["services"] if (at := _find_first_write(record, name))}
+    longest = summarize_outages(record.measured.get("whole"), record.measured.get("early") or ())
     return {
         "run": facts["run"],
         "plan": request["kind"],
@@ -58,6 +60,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
         "seen_down": facts["incident"]["seen_down"],
         "still_down_at": parse_time(promotion.at),
         "restored_at": restored,
+        "interruption_s": None if facts["incident"]["seen_down"] else (longest or {}).get("high_s"),
         "hosts": readings.get(BEFORE, {}).get("hosts", []),
         "returned": readings.get(AFTER, {}).get("services", {}),
         "ends_incident": is_completed and AFTER in readings,

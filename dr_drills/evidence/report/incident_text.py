@@ -58,7 +58,7 @@ def describe_loss(incident: Incident) -> Text:
     about = Text("", "") if loss["exact"] else Text("about ", "约 ")
     return Text(
         f"{about.en}{count} transaction(s){span.en} are missing from the live database, and were saved",
-        f"现行数据库缺少{span.zh} {about.zh}{count} 个事务，均已另行保存",
+        f"{span.zh} {about.zh}{count} 个事务不在现行数据库中，均已另行保存",
     )
 
 
@@ -82,6 +82,13 @@ def list_findings(incident: Incident) -> Iterator[tuple[Text, Text]]:
             (Text("data loss", "数据丢失"), describe_loss(figures)),
         )
         yield from ((Text(label.en + suffix, label.zh + suffix), text) for label, text in rows)
+    for run in incident["runs"]:
+        if (seconds := run.get("interruption_s")) is not None:
+            en, zh = (
+                f"interrupted test clients for at most {seconds:.1f} s",
+                f"测试客户端最长中断不超过 {seconds:.1f} 秒",
+            )
+            yield Text(run["plan"], run["plan"]), Text(en, zh)
     if (skew := incident["clock_skew_s"]) >= NOTABLE_SKEW_S:
         en = f"the hosts' clocks differ from this machine's by up to {skew:.1f} s, which widens every bound"
         yield Text("clocks", "时钟"), Text(en, f"主机时钟与本机最多相差 {skew:.1f} 秒，各上下界已相应放宽")
@@ -91,8 +98,9 @@ def list_findings(incident: Incident) -> Iterator[tuple[Text, Text]]:
 
 
 _OPEN = Text(
-    "open: the recovery that brings the lost sites back counts the missing transactions",
-    "未结束：使失效中心重新加入的那次恢复将清点缺失的事务",
+    "open until a plan brings the lost sites back and counts the missing transactions; if the hosts rejoin by "
+    "themselves, `govcloud status` lists what they saved",
+    "未结束，待方案使失效中心重新加入并清点缺失的事务；若主机自行重新加入，`govcloud status` 会列出其保存的数据",
 )
 
 

@@ -60,6 +60,7 @@ def test_failback_completes_the_incident_and_narrows_its_bounds():
     assert (incident["id"], incident["state"]) == (story.FIRST_RUN, "complete")
     assert outage["low_s"] <= TRUE_OUTAGE_S <= outage["high_s"] == story.RESTORED - story.LAST_LOST
     assert (loss["transactions"], loss["exact"], parse_time(loss["until"])) == (30, True, at(story.LAST_LOST))
+    assert [run["interruption_s"] for run in incident["runs"]] == [None, 6.1]
     assert incident["saved"] == [{"service": story.SERVICE, **COPY}]
     assert verdicts["R02"] == "fail"
 
