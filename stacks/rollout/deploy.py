@@ -33,6 +33,7 @@ from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.store.sharing import PushState
+from stacks.store.site_lease import SiteLease
 from topology.addressing import ledger
 from topology.load import read
 
@@ -93,18 +94,12 @@ def deploy(
     started_at = time.monotonic()
     workspace = open_workspace(source, os.environ, options.sites, options.departments)
     with lock_for_build(workspace, options, terminal.note) as (stop, push_state, site_lease):
-        _warn_if_ledger_missing(workspace, terminal)
-        backends = make(workspace, options, terminal)
-        plan = make_plan(workspace, options, backends, stop)
-        raise_if_interrupted(stop)
-        _raise_if_refused(plan, terminal)
+        plan, backends = _plan_or_refuse(workspace, options, terminal, make, stop)
         gate(workspace)
-        pause_sync = site_lease.pause_sync if site_lease else nullcontext
         if not (jobs := select_jobs(plan, options)):
             _upgrade_ledger(workspace)
             if not confirms_later:
-                with pause_sync():
-                    save_deployed_topology(workspace, terminal.note)
+                _save_topology(workspace, site_lease, terminal)
             return build_run_report(workspace, plan, [], stop, started_at, backends)
         if site_lease and plan.is_disruptive:  # two machines must not stop replicas of one service at the same time
             site_lease.extend_to_cloud()
@@ -112,8 +107,7 @@ def deploy(
         _confirm(plan, options, terminal)
         _refuse_changed_inputs(workspace)
         ledger.write_ledger(ledger.ledger_path(source), workspace.addresses.ledger)
-        with pause_sync():
-            save_deployed_topology(workspace, terminal.note)
+        _save_topology(workspace, site_lease, terminal)
         if plan.is_disruptive or not site_lease:
             prepare(plan.cloud)
         board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
@@ -134,12 +128,24 @@ def deploy(
         return replace(report, waiting=rolling.waiting, seconds=board.seconds)
 
 
-def _raise_if_refused(plan: PlanReport, terminal: Terminal) -> None:
+def _save_topology(workspace: Workspace, site_lease: SiteLease | None, terminal: Terminal) -> None:
+    with site_lease.pause_sync() if site_lease else nullcontext():
+        save_deployed_topology(workspace, terminal.note)
+
+
+def _plan_or_refuse(
+    workspace: Workspace, options: RunOptions, terminal: Terminal, make: BackendsFactory, stop: Event
+) -> tuple[PlanReport, DeployBackends]:
+    _warn_if_ledger_missing(workspace, terminal)
+    backends = make(workspace, options, terminal)
+    plan = make_plan(workspace, options, backends, stop)
+    raise_if_interrupted(stop)
     if refused := next(plan_refusals(plan), None):
         terminal.show(plan)
         raise refused
     if plan.missing_state_error:
         raise plan.missing_state_error
+    return plan, backends
 
 
 def _upgrade_ledger(workspace: Workspace) -> None:
