@@ -70,8 +70,10 @@ def _check_diverged_commits(view: DatabaseView) -> Iterator[HealthFinding]:
             yield warning(
                 host,
                 f"{count:.0f} transaction(s) that may have been acknowledged are not on the primary, and are saved in "
-                f"{path}. Review them, then create the file `reviewed` there",
-                f"有 {count:.0f} 个可能已确认的事务不在主库中，已保存于 {path}。请核对后在该目录创建 `reviewed` 文件",
+                f"{path}. On that host, review them with `sudo -u postgres {path}/query`, then create the file "
+                "`reviewed` there",
+                f"有 {count:.0f} 个可能已确认的事务不在主库中，已保存于 {path}。请在该主机上用 "
+                f"`sudo -u postgres {path}/query` 核对，然后在该目录创建 `reviewed` 文件",
             )
 
 

@@ -29,6 +29,8 @@ APPLICATION_LABELS = {
 }
 """The keys of both tables are in the order in which their rows are shown."""
 
+SAVED_WRITES_RULES = frozenset({"S47", "S97"})
+
 
 class StatusProblem(NamedTuple):
     """One line of the list of problems. `verdict` is a key of HEALTH_LABELS, and `places` are hosts or sites."""
@@ -73,7 +75,7 @@ def summarize_status(status: CloudStatus, path: Path) -> StatusSummary:
         headline = Text("this machine has no record of a finished deployment", "本机没有已完成部署的记录")
         return StatusSummary("unknown", headline, problems, f"govcloud plan {topology}")
     if not status.exit_code:
-        return StatusSummary("pass", _describe_healthy_cloud(status), problems)
+        return StatusSummary("pass", _describe_healthy_cloud(status, problems), problems)
     verdict = "fail" if health and health.exit_code == 1 else "unknown"
     command = "recover" if health and health.findings else "preflight"
     return StatusSummary(verdict, _describe_failure(status, lost, problems), problems, f"govcloud {command} {topology}")
@@ -84,10 +86,21 @@ def sort_applications(status: CloudStatus) -> list[EvaluatedApplication]:
     return sorted(status.applications, key=lambda one: order[one.health])
 
 
-def _describe_healthy_cloud(status: CloudStatus) -> Text:
+def _describe_healthy_cloud(status: CloudStatus, warnings: tuple[StatusProblem, ...]) -> Text:
     total, protected = len(status.applications), sum(one.view.protection.is_pass for one in status.applications)
     share = Text(f"protected applications: {protected:,} of {total:,}", f"{total:,} 个应用中 {protected:,} 个已保护")
-    return join_texts(Text("all checks pass", "所有检查均通过"), share if total else NOTHING)
+    count = sum(warning.rule not in SAVED_WRITES_RULES for warning in warnings)
+    return join_texts(
+        NOTHING if warnings else Text("all checks pass", "所有检查均通过"),
+        _describe_saved_writes(warnings),
+        Text(f"{count} warning{'s' * (count > 1)}", f"{count} 个警告") if count else NOTHING,
+        share if total else NOTHING,
+    )
+
+
+def _describe_saved_writes(problems: tuple[StatusProblem, ...]) -> Text:
+    has_saved = any(problem.rule in SAVED_WRITES_RULES for problem in problems)
+    return Text("SAVED WRITES AWAIT REVIEW", "有已保存的写入待核对") if has_saved else NOTHING
 
 
 def _describe_failure(status: CloudStatus, lost: tuple[str, ...], problems: tuple[StatusProblem, ...]) -> Text:
@@ -97,6 +110,7 @@ def _describe_failure(status: CloudStatus, lost: tuple[str, ...], problems: tupl
         Text(f"{sites.en} unreachable", f"{sites.zh} 不可达") if lost else NOTHING,
         Text(f"{down} application{'s' * (down > 1)} down", f"{down} 个应用中断") if down else NOTHING,
         Text(f"{count} problem{'s' * (count > 1)}", f"{count} 个问题"),
+        _describe_saved_writes(problems),
     )
 
 

@@ -23,6 +23,13 @@ class TenantOveruse(NamedTuple):
     age: float
 
 
+class DivergedSpace(NamedTuple):
+    """The bytes that a database host would need to save its diverged writes, and those that are free."""
+
+    needed: float
+    free: float
+
+
 @dataclass(frozen=True)
 class WatchReading:
     """What the watches of one host last published. It is empty for a host of an earlier release.
@@ -36,6 +43,7 @@ class WatchReading:
     overuses: tuple[TenantOveruse, ...] = ()
     diverged: Mapping[str, float] = field(default_factory=dict)
     rewind_refusal: str | None = None
+    diverged_space: DivergedSpace | None = None
 
 
 def parse_watch_metrics(samples: Sequence[tuple[str, dict[str, str], float]], host_time: float) -> WatchReading:
@@ -49,6 +57,7 @@ def parse_watch_metrics(samples: Sequence[tuple[str, dict[str, str], float]], ho
     reported.update((TENANT_WATCH, at) for _, at in select("tenant_watch_timestamp_seconds"))
     stalls = select("write_stalled_seconds", "component", "cause")
     overuses = select("tenant_overuse_timestamp_seconds", "owner", "resource", "action")
+    space = [value for kind in ("needed", "free") for _, value in select(f"diverged_space_{kind}_bytes")[:1]]
     return WatchReading(
         {watch: host_time - at for watch, at in reported.items()},
         {component: WriteStall(cause, seconds) for (component, cause), seconds in stalls},
@@ -58,4 +67,5 @@ def parse_watch_metrics(samples: Sequence[tuple[str, dict[str, str], float]], ho
         ),
         {path: count for (path,), count in select("diverged_transactions", "path")},
         next((reason for (reason,), value in select("rewind_refused", "reason") if value), None),
+        DivergedSpace(*space) if len(space) == 2 else None,
     )

@@ -1,4 +1,4 @@
-"""Health rules that apply to every host: its metrics, its clock and its systemd units."""
+"""Health rules that apply to every host: its metrics, its clock, its systemd units and its free space."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.findings import HealthFinding, failed, probe_failure, unknown
+from health.findings import HealthFinding, failed, probe_failure, unknown, warning
 from health.probes.exporter import HostReading, read_host
+from health.probes.watches import DivergedSpace
 from health.readings import Readings
 from health.service_checks import HealthRule
-from health.stalls import WATCH_UNITS
+from health.stalls import WATCH_UNITS, select_watches
 from inventories.fleet import Fleet, Host
 from inventories.units import CHRONY_UNIT, list_units
 
@@ -25,12 +26,14 @@ class HostsView:
 
     `slow` has the response times of slow hosts in seconds. `on_root` lists the hosts whose data is still on the root
     disk instead of their volume. `stopped_units` has the required units that do not run, by host.
+    `diverged_space` has the database hosts that report it.
     """
 
     clocks: Mapping[str, float | Unknown]
     slow: Mapping[str, float] = field(default_factory=dict)
     on_root: tuple[str, ...] = ()
     stopped_units: Mapping[str, tuple[str, ...] | Unknown] = field(default_factory=dict)
+    diverged_space: Mapping[str, DivergedSpace] = field(default_factory=dict)
     name: str = "hosts"
     kind: str = "hosts"
     may_lose: int | None = None
@@ -76,7 +79,8 @@ def list_hosts_views(fleet: Fleet, readings: Readings) -> Iterator[HostsView]:
     clocks = {host: reading if isinstance(reading, Unknown) else reading.skew for host, reading in hosts.items()}
     on_root = tuple(host for host, reading in hosts.items() if isinstance(reading, HostReading) and reading.on_root)
     stopped = {host.name: _list_stopped_units(host, hosts[host.name]) for host in fleet.hosts}
-    yield HostsView(clocks, readings.slow, on_root, stopped)
+    space = {host: one.diverged_space for host, one in select_watches(hosts).items() if one.diverged_space}
+    yield HostsView(clocks, readings.slow, on_root, stopped, space)
 
 
 def _list_stopped_units(host: Host, reading: HostReading | Unknown) -> tuple[str, ...] | Unknown:
@@ -112,6 +116,21 @@ def _check_units(view: HostsView) -> Iterator[HealthFinding]:
             )
 
 
+def describe_lack_of_space(space: DivergedSpace) -> Text:
+    needed, free = (f"{size / 2**30:,.2f}" for size in space)
+    return Text(
+        f"saving diverged writes would need {needed} GiB, but {free} GiB are free, so the host could not rejoin",
+        f"保存分叉的写入需要 {needed} GiB，但仅剩 {free} GiB，届时该主机将无法重新加入",
+    )
+
+
+def _check_diverged_space(view: HostsView) -> Iterator[HealthFinding]:
+    for host, space in view.diverged_space.items():
+        if space.free < space.needed:
+            what = describe_lack_of_space(space)
+            yield warning(host, f"{what.en}: raise volume_gb and deploy", f"{what.zh}：请调大 volume_gb 后重新部署")
+
+
 HOSTS_RULES = (
     HealthRule("S71", Text("Every host reports its metrics.", "每台主机都报告指标。"), _check_exporters),
     HealthRule("S72", Text("Host clocks are in sync.", "时钟一致。"), _check_clocks),
@@ -119,5 +138,10 @@ HOSTS_RULES = (
         "S75",
         Text("Every host runs the systemd units that it needs.", "每台主机所需的 systemd 单元均在运行。"),
         _check_units,
+    ),
+    HealthRule(
+        "S76",
+        Text("Every database host has room to save diverged writes.", "每台数据库主机都有空间保存分叉的写入。"),
+        _check_diverged_space,
     ),
 )

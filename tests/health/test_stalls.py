@@ -91,3 +91,14 @@ def test_hosts_of_an_earlier_release_get_a_warning() -> None:
 
     assert ({warning.rule for warning in report.warnings}, report.findings) == ({"S93"}, ())
     assert build_report(well()).warnings == ()
+
+
+@pytest.mark.parametrize(("free", "expected"), [(599, {("S76", PRIMARY)}), (600, set()), (None, set())])
+def test_copy_that_no_longer_fits_is_a_warning(free: int | None, expected: set[tuple[str, str]]) -> None:
+    """A host that does not report its free space gets none."""
+    metrics = "govcloud_diverged_space_needed_bytes 600\n" + f"govcloud_diverged_space_free_bytes {free}"
+
+    report = build_report(read_metrics(PRIMARY, metrics))
+
+    assert {(one.rule, one.where) for one in report.warnings if one.rule != "S93"} == expected
+    assert report.exit_code == 0

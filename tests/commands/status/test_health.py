@@ -6,6 +6,7 @@ import io
 import json
 from collections import Counter
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +21,7 @@ from govcloud.console import Console
 from govcloud.errors import GateRefused, GovcloudError, SiteUnreachable
 from govcloud.home import get_state_directory
 from govcloud.text import Text
+from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
 from health.readings import Readings
 from health.status.cloud import CloudStatus, collect_status
@@ -31,6 +33,7 @@ from stacks.rollout.status import SiteObservation, SiteStatus, StatusReport, wor
 from tests.dr_drills import city
 from tests.dr_drills.city import NAME
 from tests.dr_drills.pretence import NOW
+from tests.health.status.cases import host_reading
 from topology.addressing.ledger import load_address_plan
 from topology.derived.links import link_names
 from topology.derived.protection import list_protection
@@ -72,6 +75,19 @@ def test_healthy_status_prints_services_and_exits_0() -> None:
 
     assert (report.exit_code, summary.verdict, summary.problems, summary.command) == (0, "pass", (), "")
     assert city.PRIMARY in text
+
+
+@pytest.mark.parametrize("lang", ["en", "zh"])
+def test_saved_writes_replace_the_headline_of_a_healthy_cloud(lang: str) -> None:
+    """The host, the path and the count are named, and the exit code stays 0."""
+    watches = replace(host_reading(city.STANDBY).watches, diverged={"/diverged/timeline-2": 37})
+    report = seen(city.swapped(read_host, {city.STANDBY: host_reading(city.STANDBY, watches=watches)}))
+    healthy, saved = (summarize_status(one, Path()).headline.say(lang) for one in (seen(city.well()), report))
+    problems = printed(report, lang).split("\n\n")[1]
+
+    assert healthy.replace("；", ";").split(";")[0] not in saved
+    assert all(fact in problems for fact in (city.STANDBY, "/diverged/timeline-2/query", "37"))
+    assert report.exit_code == 0
 
 
 @pytest.mark.parametrize("lang", ["en", "zh"])
