@@ -26,6 +26,7 @@ from commands.registration import (
 )
 from commands.secrets_group import secrets
 from commands.state.group import state
+from commands.status.options import Isolation, Publish, Readiness
 from commands.terminal import create_terminal
 from commands.usage.group import Minutes, register_usage_commands
 from govcloud.console import Console
@@ -184,14 +185,26 @@ def deploy(
 
 
 @command(app, "status")
-def status(console: Console, path: o.Topology, watch: o.Watch = False, isolation: o.Isolation = False) -> int:
+def status(
+    console: Console,
+    path: o.Topology,
+    watch: o.Watch = False,
+    isolation: Isolation = False,
+    readiness: Readiness = False,
+    publish: Publish = False,
+) -> int:
     from commands.drill.run import warn_active_faults
     from commands.status.health import print_status
     from commands.status.isolation import show_isolation
+    from commands.status.readiness import require_valid_options, show_readiness
     from health.status.cloud import collect_status
+
+    require_valid_options(readiness=readiness, isolation=isolation, publish=publish)
 
     def show() -> int:
         warn_active_faults(console, path)
+        if readiness:
+            return show_readiness(console, path, publish=publish)
         if isolation:
             return show_isolation(console, path)
         return print_status(console, collect_status(path), path)

@@ -323,14 +323,6 @@ HeadFile = Annotated[
     ),
 ]
 Watch = Annotated[bool, build_option("--watch", "refresh every 5 s until Ctrl-C", "每 5 秒刷新，直至 Ctrl-C")]
-Isolation = Annotated[
-    bool,
-    build_option(
-        "--isolation",
-        "check which tenants reach each other, instead of the health",
-        "检查租户之间的连通情况，而非健康状态",
-    ),
-]
 RestoreAt = Annotated[
     str | None,
     build_option(

@@ -66,9 +66,11 @@ def renew(
     yes: o.Yes = False,
 ) -> int:
     from commands.deploy.plays import configure_tables, create_play_terminal
+    from govcloud.home import get_state_directory
     from inventories.credentials import RenewalStage
     from inventories.renewal import SECRET_KINDS
     from operations.deploy import Maintenance, run_smoke_tests
+    from operations.readiness.routine import record_renewal_run
     from playbooks.controller.configure import configure
     from playbooks.controller.selection import ConfigureOptions
 
@@ -90,6 +92,8 @@ def renew(
     )
     verified = run_smoke_tests(path, terminal) if done.plays and not done.exit_code else None
     code, credentials = verified.exit_code if verified else done.exit_code, _load_credentials(console, path)
+    if due and not code:
+        record_renewal_run(get_state_directory(done.cloud, os.environ), console.note)
     more = {"stage": credentials.renewal and credentials.renewal.stage, "verify": verified and verified.document()}
     console.print_document({**done.document(), **more, "ok": not code, "exit_code": code})
     for table in configure_tables(done):

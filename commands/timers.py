@@ -41,12 +41,12 @@ Secrets are never written into a systemd unit, so a timer must read them from fi
 
 
 def build_maintenance_units(path: Path, calendar: str | None, every: int | None) -> dict[str, str]:
-    """Return the units for certificate renewal, restore tests and usage readings, by file name."""
+    """Return the units for certificate renewal, readiness checks, restore tests and usage readings, by file name."""
     from topology.derived.service_kind import list_databases
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
-    units = build_renewal_units(cloud, path)
+    units = build_renewal_units(cloud, path) | build_readiness_units(cloud, path)
     if cloud.of_kind("object-store"):  # Without one there are no backups.
         for service, day in zip(list_databases(cloud), cycle(RESTORE_TEST_DAYS)):
             units |= build_restore_units(cloud, path, service, calendar or f"{day} 05:00 {cloud.time_zone or 'UTC'}")
@@ -58,6 +58,11 @@ def build_maintenance_units(path: Path, calendar: str | None, every: int | None)
 def build_renewal_units(cloud: Cloud, path: Path) -> dict[str, str]:
     argv = ["secrets", "renew", str(path.absolute()), "--due", "--yes"]
     return _render_units(f"secrets-{cloud.name}", f"renewal of {cloud.name}", argv, "*-*-* 04:00")
+
+
+def build_readiness_units(cloud: Cloud, path: Path) -> dict[str, str]:
+    argv = ["status", str(path.absolute()), "--readiness", "--publish"]
+    return _render_units(f"readiness-{cloud.name}", f"readiness of {cloud.name}", argv, "hourly", timeout="15min")
 
 
 def build_usage_units(cloud: Cloud, path: Path, every: int | None) -> dict[str, str]:

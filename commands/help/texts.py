@@ -130,7 +130,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Show the health of sites, services and WAN links. Anything unreachable is reported as unknown.",
             "显示数据中心、服务与线路的健康状态；不可达的对象显示为未知。",
         ),
-        (f"govcloud status {_EXAMPLE}", f"govcloud status {_EXAMPLE} --watch"),
+        (f"govcloud status {_EXAMPLE}", f"govcloud status {_EXAMPLE} --readiness"),
     ),
     "recover": CommandHelp(
         Text(
@@ -200,9 +200,10 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "timers": CommandHelp(
         Text(
-            "Write the systemd timers for certificates, restore tests, drills and usage. "
+            "Write the systemd timers for certificates, restore tests, readiness, drills and usage. "
             "Usage is recorded if the topology has `billing`, or with --every.",
-            "生成证书续期、恢复测试、演练与用量采集的 systemd 定时器。拓扑含 `billing` 或指定 --every 时才采集用量。",
+            "生成证书续期、恢复测试、就绪检查、演练与用量采集的 systemd 定时器。"
+            "拓扑含 `billing` 或指定 --every 时才采集用量。",
         ),
         (f"govcloud timers {_EXAMPLE}", f"govcloud timers {_EXAMPLE} --schedule 'Tue 03:00' --output units"),
     ),

@@ -52,5 +52,8 @@ def _compare(state_dir: StateDirectory, url: str, is_wanted: Callable[[str], boo
     remote = synced.files if synced.number and head.descends_from(synced) else head.files
     local = SharedFolder(state_dir.folder).files(history.cipher.content_id)
     stored = {name.rpartition("/")[2] for name in backend.open(address).names(f"contents/{state_dir.cloud}/")}
+    # The files without which `recover` cannot start are also decrypted. The stacks' files are too many for that.
+    essential = (path for path in head.files if "/" not in path.removeprefix("topology/") and is_wanted(path))
+    history.download_all({head.files[path] for path in essential} & stored)
     different = {path for path, _ in local.items() ^ remote.items()}
     return sorted(filter(is_wanted, different | {path for path, name in head.files.items() if name not in stored}))

@@ -2,12 +2,13 @@
 
 import os
 import pwd
+import shlex
 
 import pytest
 from typer.testing import CliRunner
 
 from cli import app
-from commands.timers import SECRET_FILES
+from commands.timers import SECRET_FILES, build_maintenance_units
 
 
 def schedule(topology):
@@ -34,3 +35,18 @@ def test_secret_in_the_environment_is_named_and_not_written(topology, monkeypatc
     lines, hints = schedule(topology)
     assert SECRET_FILES[secret] in hints
     assert "canary-7f3a" not in hints + "".join(lines)
+
+
+@pytest.mark.parametrize("is_timer", [True, False])
+def test_only_the_readiness_timer_publishes_its_result(topology, monkeypatch, is_timer):
+    """Otherwise a run by hand would hide that the timer has stopped."""
+    published = []
+    monkeypatch.setattr("operations.readiness.publish.publish_readiness", lambda *given: published.append(given[1]))
+    units = build_maintenance_units(topology, None, None)
+    (service,) = (text for name, text in units.items() if "readiness" in name and name.endswith(".service"))
+    timer_argv = shlex.split(service.partition("ExecStart=")[2].splitlines()[0])[1:]
+
+    ended = CliRunner().invoke(app, timer_argv if is_timer else ["status", str(topology), "--readiness"])
+
+    assert ended.exit_code == 1, ended.output
+    assert [report.exit_code for report in published] == [1] * is_timer

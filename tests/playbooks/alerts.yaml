@@ -61,6 +61,11 @@ RewindRefused:
   govcloud_rewind_refused{reason="no-space"}: [_, 1]
 DivergedCommitsSaved:
   govcloud_diverged_transactions{path="timeline-2"}: [_, 100]
+  govcloud_diverged_transactions{path="a.sql",instance="mysql"}: 3
+  govcloud_mysql_saved_transactions{instance="mysql"}: 3
+NoRoomForDivergedWrites:
+  govcloud_diverged_space_needed_bytes: 600
+  govcloud_diverged_space_free_bytes: [600, 400]
 TenantSessionsEnded:
   govcloud_tenant_overuse_timestamp_seconds{action="ended"}: [-7200, 60]
   govcloud_tenant_overuse_timestamp_seconds{action="reported"}: 0+30
@@ -262,6 +267,17 @@ RestoreRehearsalFailed:
 RestoreRehearsalOverdue:
   govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="was-away"}: -4000000
   govcloud_restore_rehearsal_timestamp_seconds{database="db",instance="a"}: [-3000000, -3100000]
+NotReadyToRecover:
+  govcloud_readiness_passed{controller="dr",check="ssh",instance="was-away"}: [0, 1]
+  govcloud_readiness_timestamp_seconds{controller="dr",instance="was-away"}: 1
+  govcloud_readiness_passed{controller="dr",check="ssh",instance="a"}: [1, 0]
+  govcloud_readiness_timestamp_seconds{controller="dr",instance="a"}: 2
+  govcloud_readiness_passed{controller="main",check="ssh",instance="a"}: 1
+  govcloud_readiness_timestamp_seconds{controller="main",instance="a"}: 3
+ReadinessCheckStopped:
+  govcloud_readiness_timestamp_seconds{controller="dr",instance="was-away"}: -90000
+  govcloud_readiness_timestamp_seconds{controller="dr",instance="a"}: [-10000, -11000]
+  govcloud_readiness_timestamp_seconds{controller="main",instance="a"}: 0
 DataFlowStopped:
   govcloud_flow_problem{flow="copying",code="busy"}: 1
   govcloud_flow_problem{flow="a",code="columns-differ"}: [_, 1]
@@ -285,6 +301,7 @@ MysqlTableUnwritable:
   govcloud_mysql_unwritable_tables: [0, 1]
 MysqlTransactionsSaved:
   govcloud_mysql_saved_transactions: [0, 3]
+  govcloud_diverged_transactions{path="timeline-2",instance="postgresql"}: 100
 CacheNoPrimary:
   govcloud_redis_serving: [1, 0]
 CacheReplicaDown:

@@ -29,8 +29,9 @@ def test_each_rule_of_status_has_an_alert() -> None:
 
 
 def test_each_alert_has_a_case_and_both_languages() -> None:
-    """The heartbeat has no fault to fire for, and a filling disk needs weeks."""
-    assert sorted(alert["alert"] for alert in ALERTS) == sorted([*CASES, "Heartbeat", "DiskFillsUp"])
+    """The heartbeat has no fault to fire for, and two alerts need days or weeks."""
+    others = ("Heartbeat", "DiskFillsUp", "ReadinessNeverChecked")
+    assert sorted(alert["alert"] for alert in ALERTS) == sorted([*CASES, *others])
     assert all(alert["annotations"].keys() >= {"summary", "summary_zh"} for alert in ALERTS)
 
 
@@ -120,3 +121,18 @@ def test_flow_that_no_host_reports_raises_an_alert(tmp_path: Path) -> None:
 
     run_promtool(tmp_path, ["data-flows"], [build_case("no agent", series, [firing])], monitoring_flows=limits)
     assert "data-flows" not in [group["name"] for group in render_rules()["groups"]]
+
+
+@needs_promtool
+def test_readiness_that_is_never_checked_alerts_after_a_day(tmp_path: Path) -> None:
+    """One result prevents the alert."""
+    (expr,) = (alert["expr"] for alert in ALERTS if alert["alert"] == "ReadinessNeverChecked")
+    never, once = {"up": "1x30"}, {"up": "1x30", "govcloud_readiness_timestamp_seconds": "1x30"}
+    cases = [
+        build_case(at, series, [expect_samples(expr, at, firing)]) | {"interval": "1h"}
+        for series, at, firing in ((never, "23h", []), (never, "25h", ["{}"]), (once, "25h", []))
+    ]
+    path = tmp_path / "tests.yml"
+    path.write_text(json.dumps({"evaluation_interval": "1h", "tests": cases}), encoding="utf-8")
+
+    subprocess.run(["promtool", "test", "rules", path], timeout=120, check=True)

@@ -329,11 +329,14 @@ groups:
           action_zh: "请所属部门将 `govcloud status` 列出的表改为 InnoDB 并添加主键。"
           runbook_url: docs/reference/alerts.md#mysqltableunwritable
       - alert: MysqlTransactionsSaved
-        expr: govcloud_mysql_saved_transactions > 0
+        # Hosts of an earlier release report only the total.
+        expr: >-
+          govcloud_diverged_transactions and on (instance) govcloud_mysql_saved_transactions
+          or on (instance) label_replace(govcloud_mysql_saved_transactions > 0, "path", "/var/lib/mysql/diverged", "", "")
         labels: {rule: S47, severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has saved transactions that its group lacks. govcloud status names the file"
-          summary_zh: "{{ $labels.instance }} 保存了组内缺少的事务。govcloud status 会指出该文件"
+          summary: "Review the {{ $value }} transaction(s) in {{ $labels.path }} on {{ $labels.instance }}, which its group lacks"
+          summary_zh: "请核对 {{ $labels.instance }} 的 {{ $labels.path }} 中组内缺少的 {{ $value }} 个事务"
           action: "Review the file in `/var/lib/mysql/diverged` with the department, and re-enter what is missing. Then delete the file."
           action_zh: "与所属部门核对 `/var/lib/mysql/diverged` 中的文件，补录缺失的数据，然后删除该文件。"
           runbook_url: docs/reference/alerts.md#mysqltransactionssaved
@@ -432,7 +435,7 @@ groups:
           action_zh: "释放空间，或排除 `/var/lib/postgresql/diverged/.refused` 中的错误，主机会自行重试。不要执行 `patronictl reinit`，它会删除这些提交。"
           runbook_url: docs/reference/alerts.md#rewindrefused
       - alert: DivergedCommitsSaved
-        expr: govcloud_diverged_transactions
+        expr: govcloud_diverged_transactions unless on (instance) govcloud_mysql_saved_transactions
         labels: {rule: S97, severity: warning}
         annotations:
           summary: "Review the {{ $value }} transaction(s) in {{ $labels.path }} on {{ $labels.instance }}, which the primary lacks"
@@ -442,6 +445,16 @@ groups:
             docs/runbooks/recover.md#saved-commits
           action_zh: "查询已保存的数据库，补录缺失的数据。然后删除其目录，或在其中创建文件 `reviewed`。参见 docs/zh/recover.md"
           runbook_url: docs/reference/alerts.md#divergedcommitssaved
+      - alert: NoRoomForDivergedWrites
+        expr: govcloud_diverged_space_free_bytes < govcloud_diverged_space_needed_bytes
+        for: 5m
+        labels: {rule: S76, severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no room to save diverged writes, so it could not rejoin after a failover"
+          summary_zh: "{{ $labels.instance }} 没有空间保存分叉的写入，故障切换后将无法重新加入"
+          action: "Delete saved copies that have been reviewed, or raise `volume_gb` and run `govcloud deploy`."
+          action_zh: "删除已核对的保存副本，或调大 `volume_gb` 后执行 `govcloud deploy`。"
+          runbook_url: docs/reference/alerts.md#noroomfordivergedwrites
       - alert: TenantSessionsEnded
         expr: govcloud_tenant_overuse_timestamp_seconds{action="ended"} > time() - 3600
         labels: {rule: S98, severity: warning}
@@ -932,6 +945,39 @@ groups:
           action: "Run `govcloud restore --rehearse`, and check that its timer is enabled on the controller."
           action_zh: "执行 `govcloud restore --rehearse`，并确认控制机上已启用其定时器。"
           runbook_url: docs/reference/alerts.md#restorerehearsaloverdue
+      - alert: NotReadyToRecover
+        expr: >-
+          max by (controller, check) (govcloud_readiness_passed
+          and on (controller, instance) topk by (controller) (1, govcloud_readiness_timestamp_seconds)) == 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The readiness check {{ $labels.check }} failed or is unknown on {{ $labels.controller }}"
+          summary_zh: "{{ $labels.controller }} 上的就绪检查 {{ $labels.check }} 未通过或结果未知"
+          action: "Run `govcloud status --readiness` on that machine, and do what it says. The timer's next run resolves the alert."
+          action_zh: "在该机器上执行 `govcloud status --readiness` 并按提示处理。定时器下次运行后告警解除。"
+          runbook_url: docs/reference/alerts.md#notreadytorecover
+      - alert: ReadinessCheckStopped
+        expr: time() - max by (controller) (govcloud_readiness_timestamp_seconds) > 3 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.controller }} has reported no readiness check for 3 hours"
+          summary_zh: "{{ $labels.controller }} 已 3 小时没有报告就绪检查的结果"
+          action: >-
+            Read `journalctl -u 'govcloud-readiness-*'` on that machine. If it was retired, delete its file
+            `/var/lib/prometheus/node-exporter/readiness.*.prom` on each monitoring server.
+          action_zh: "在该机器上查看 `journalctl -u 'govcloud-readiness-*'`。若其已停用，请在各监控服务器上删除其文件 `/var/lib/prometheus/node-exporter/readiness.*.prom`。"
+          runbook_url: docs/reference/alerts.md#readinesscheckstopped
+      # A new monitoring server waits for a day.
+      - alert: ReadinessNeverChecked
+        expr: absent(govcloud_readiness_timestamp_seconds) and on () up offset 1d
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No machine checks whether the cloud could be recovered"
+          summary_zh: "没有任何机器在检查该云能否恢复"
+          action: "Run `govcloud timers`, and enable the readiness timer on the controller and on the machine at the DR site."
+          action_zh: "执行 `govcloud timers`，并在控制机和灾备中心的机器上启用就绪检查定时器。"
+          runbook_url: docs/reference/alerts.md#readinessneverchecked
   - name: hosts
     rules:
       - alert: RepositoryDown

@@ -1,0 +1,85 @@
+"""`govcloud status --readiness`: whether the cloud could be recovered today."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from commands.status.health import WIDTH
+from govcloud.console import Console, Table
+from govcloud.errors import WrongUsage
+from govcloud.text import NOTHING, Text, abbreviate_names, join_texts
+
+if TYPE_CHECKING:
+    from operations.readiness.checks import ReadinessReport
+
+_LABELS = {
+    "fail": Text("FAIL", "未通过"),
+    "unknown": Text("unknown", "未知"),
+    "warning": Text("warning", "警告"),
+    "pass": Text("pass", "通过"),
+}
+_VERDICT_BY_EXIT_CODE = {
+    0: Text("READY to recover", "已具备恢复条件"),
+    1: Text("NOT READY to recover", "不具备恢复条件"),
+    5: Text("UNKNOWN whether it could recover", "无法确定能否恢复"),
+}
+_COLUMNS = (Text("check", "检查项"), Text("result", "结果"), Text("requirement", "要求"))
+_SCOPE = Text(
+    "\nThis result holds for this machine. Run the check on the machine at the DR site too.",
+    "\n此结果仅针对本机。请同时在灾备中心的机器上执行本检查。",
+)
+
+
+def require_valid_options(*, readiness: bool, isolation: bool, publish: bool) -> None:
+    if readiness and isolation:
+        what = Text("--readiness and --isolation cannot be used together", "--readiness 与 --isolation 不能同时使用")
+        raise WrongUsage(what, code="options-conflict")
+    if publish and not readiness:
+        raise WrongUsage(
+            Text("--publish needs --readiness", "--publish 须与 --readiness 同用"), code="options-conflict"
+        )
+
+
+def show_readiness(console: Console, path: Path, *, publish: bool) -> int:
+    """Run the readiness checks, print the result and return the exit code."""
+    from operations.readiness.checks import judge_readiness
+    from operations.readiness.evidence import collect_evidence
+    from operations.readiness.publish import publish_readiness
+
+    evidence = collect_evidence(path, console.note)
+    report = judge_readiness(evidence)
+    if publish:
+        publish_readiness(evidence, report, console.note)
+    return print_readiness(console, report)
+
+
+def print_readiness(console: Console, report: ReadinessReport) -> int:
+    counts, verdict = Counter(str(one.verdict) for one in report.results), _VERDICT_BY_EXIT_CODE[report.exit_code]
+    totals = join_texts(
+        *(Text(f"{counts[key]} {key}", f"{counts[key]} 项{label.zh}") for key, label in _LABELS.items() if counts[key])
+    )
+    console.max_width = WIDTH
+    console.print_document(report.document())
+    console.say(Text(f"{report.cloud}: {verdict.en} ({totals.en})\n", f"{report.cloud}：{verdict.zh}（{totals.zh}）\n"))
+    rows = ((one.check.name, _LABELS[one.verdict], one.check.requirement) for one in report.results)
+    console.print_table(Table(_COLUMNS, tuple(rows), NOTHING, WIDTH))
+    _print_problems(console, report)
+    console.say(_SCOPE)
+    return report.exit_code
+
+
+def _print_problems(console: Console, report: ReadinessReport) -> None:
+    """Print each problem once, with all the checks and places that have it, and the most serious first."""
+    alike: dict[tuple[Text, Text], list[tuple[str, str]]] = {}
+    problems = ((result.check.name, problem) for result in report.results for problem in result.problems)
+    for name, problem in sorted(problems, key=lambda pair: list(_LABELS).index(pair[1].verdict)):
+        alike.setdefault((problem.message, problem.fix), []).append((name, problem.where))
+    for (message, fix), found in alike.items():
+        checks = ", ".join(dict.fromkeys(name for name, _ in found))
+        places = abbreviate_names(dict.fromkeys(where for _, where in found if where), 3)
+        head = Text(f"{checks} ({places.en})", f"{checks}（{places.zh}）") if places.en else Text(checks, checks)
+        console.say(Text(f"\n{head.en}: {message.en}", f"\n{head.zh}：{message.zh}"))
+        if fix.en:
+            console.say(Text(f"  -> {fix.en}", f"  -> {fix.zh}"))

@@ -1,0 +1,53 @@
+"""Publishes the result of a scheduled readiness check to the monitoring servers, which raise its alerts."""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+from collections.abc import Callable
+from contextlib import closing
+from functools import partial
+
+from dr_drills.drills.cloud import build_ssh_hosts
+from dr_drills.drills.publish import ATOMIC_WRITE_SCRIPT, EXPORTER_FOLDER
+from govcloud.errors import GovcloudError
+from govcloud.parallel import Unknown, call_parallel
+from govcloud.text import Text
+from health.verdicts import Verdict
+from inventories.loading import open_inventory
+from operations.readiness.checks import ReadinessReport
+from operations.readiness.evidence import ACCESS_TIMEOUT_S, RecoveryEvidence
+
+PASSED_METRIC, TIME_METRIC = "govcloud_readiness_passed", "govcloud_readiness_timestamp_seconds"
+
+
+def render_readiness_metrics(report: ReadinessReport, controller: str, at: float) -> str:
+    # The node exporter drops a metric whose help differs between files, and without help it uses the file's name.
+    lines = [f"# HELP {PASSED_METRIC} 0 if a readiness check failed or is unknown.", f"# TYPE {PASSED_METRIC} gauge"]
+    for result in report.results:
+        has_passed = result.verdict in {Verdict.PASS, Verdict.WARNING}
+        lines.append(f'{PASSED_METRIC}{{controller="{controller}",check="{result.check.name}"}} {has_passed:d}')
+    lines += [f"# HELP {TIME_METRIC} When the readiness checks last ran.", f"# TYPE {TIME_METRIC} gauge"]
+    return "\n".join([*lines, f'{TIME_METRIC}{{controller="{controller}"}} {at:.0f}\n'])
+
+
+def publish_readiness(evidence: RecoveryEvidence, report: ReadinessReport, note: Callable[[Text], None]) -> None:
+    """Write this machine's own file on each monitoring server. If that fails, they alert on the missing result."""
+    if not evidence.workspace.cloud.of_kind("monitoring"):
+        return
+    controller = re.sub(r"[^A-Za-z0-9.-]", "-", socket.gethostname())
+    metrics = render_readiness_metrics(report, controller, evidence.now.timestamp())
+    argv = ("sh", "-c", ATOMIC_WRITE_SCRIPT, "sh", f"{EXPORTER_FOLDER}/readiness.{controller}.prom", metrics)
+    try:
+        inventory = open_inventory(evidence.workspace.source, os.environ, note)
+    except GovcloudError as error:
+        note(Text(f"cannot publish the result: {error.what.en}", f"无法发布检查结果：{error.what.zh}"))
+        return
+    with closing(build_ssh_hosts(inventory)) as ssh:
+        monitors = (host.name for host in inventory.registry.of_kind("monitoring"))
+        calls = {host: partial(ssh.run, host, argv, ACCESS_TIMEOUT_S) for host in monitors}
+        for host, result in call_parallel(calls, ACCESS_TIMEOUT_S + 1).items():
+            if isinstance(result, Unknown):
+                why = result.reason
+                note(Text(f"cannot publish the result to {host}: {why.en}", f"无法向 {host} 发布检查结果：{why.zh}"))

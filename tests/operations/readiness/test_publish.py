@@ -1,0 +1,36 @@
+"""The timer's result reaches the node exporter of each monitoring server."""
+
+from __future__ import annotations
+
+import subprocess
+from types import SimpleNamespace
+
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
+from health.probes.exporter import parse_samples
+from operations.readiness import publish
+from operations.readiness.checks import judge_readiness
+
+
+def test_result_reaches_the_servers_that_answer(ready, tmp_path, monkeypatch):
+    """One that does not answer is named in a warning."""
+
+    def run(host, argv, seconds):
+        if host == "away":
+            raise NoAnswer(Text("no answer", "没有应答"))
+        subprocess.run(argv, check=True, timeout=seconds)
+
+    registry = SimpleNamespace(of_kind=lambda _: [SimpleNamespace(name=name) for name in ("away", "near")])
+    monkeypatch.setattr(publish, "open_inventory", lambda *_: SimpleNamespace(registry=registry))
+    monkeypatch.setattr(publish, "build_ssh_hosts", lambda _: SimpleNamespace(run=run, close=lambda: None))
+    monkeypatch.setattr(publish, "EXPORTER_FOLDER", str(tmp_path))
+    ready.change_hosts(logins={})
+    notes = []
+
+    publish.publish_readiness(ready.evidence, judge_readiness(ready.evidence), notes.append)
+
+    (file,) = tmp_path.glob("readiness.*.prom")
+    values = {labels.get("check", name): value for name, labels, value in parse_samples(file.read_text())}
+    assert abs(values.pop(publish.TIME_METRIC) - ready.evidence.now.timestamp()) <= 1
+    assert [check for check, value in values.items() if value != 1] == ["ssh"]
+    assert ["away" in note.en for note in notes] == [True]
