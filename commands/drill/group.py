@@ -110,7 +110,7 @@ def approve(
     key: o.ApproverKey,
     to: o.ApprovalTo = None,
 ) -> int:
-    from commands.recover import approve as c
+    from commands import approve as c
 
     return c.write_approval(console, path, plan, who, key, to)
 

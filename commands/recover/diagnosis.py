@@ -54,6 +54,7 @@ class CloudDiagnosis:
 def inspect_cloud(inspector: CloudInspector, path: Path, to: str, options: DrillOptions) -> CloudDiagnosis:
     """Observe and diagnose a cloud without changing it. `to` is the site that the operator chose for the primary."""
     from dr_drills.drills.recovery import plan_recovery
+    from dr_drills.incidents.sightings import record_sightings
     from dr_drills.repair.diagnosis import diagnose_cloud, list_warnings
     from dr_drills.repair.guards import find_rejoin_plan, is_plan_needed
 
@@ -64,6 +65,7 @@ def inspect_cloud(inspector: CloudInspector, path: Path, to: str, options: Drill
     )
     assessment = plan_recovery(inspector.opened, state.worlds, to, partial(is_plan_needed, state))
     served = {client.service: client.served for client in state.clients}
+    record_sightings(inspector.opened.state_directory, served)
     diagnoses = {
         name: apply_client_probes(one, served.get(name, Tristate.UNKNOWN), tristate_all(served.values()))
         for name, one in assessment.diagnoses.items()

@@ -7,9 +7,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from commands.plan_text import MAY_LOSE, WILL_DO, build_section, describe_steps, format_command, read_stated_loss
 from commands.recover.copies import build_copy_documents, list_copies
 from commands.recover.loss import NOTHING_LOST, SAVED_FIRST, describe_estimates, describe_loss
-from commands.recover.plan import MAY_LOSE, WILL_DO, build_section, describe_steps, format_command, read_stated_loss
 from govcloud.text import Text, abbreviate_names
 from topology.planning.cluster_state import Tristate, tristate_all
 from topology.planning.steps import PlanKind

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from commands.drill.live import DrillProgressPrinter
 from commands.injector import find_lab
+from commands.plan_text import MAX_WIDTH, TO_TYPE, WRONG, build_section, describe_signing, format_command
 from commands.recover import output
 from commands.recover.diagnosis import CloudDiagnosis, get_plans_folder, inspect_cloud
 from commands.recover.execution import (
@@ -21,7 +22,6 @@ from commands.recover.execution import (
     require_confirmation,
     say_lines,
 )
-from commands.recover.plan import MAX_WIDTH, TO_TYPE, WRONG, build_section, describe_signing, format_command
 from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, WrongUsage
 from govcloud.text import Text
@@ -255,7 +255,7 @@ class RecoverCommand:
         self._plans.append(planned)
         try:
             # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
-            run = start_run(planned, options.drill_options, console.note)
+            run = start_run(planned, options.drill_options, console.note, is_incident=True)
             self._plan_code = execute_run(console, run, self.result)
         except GateRefused as error:
             if error.code in SIGNING_ERRORS:

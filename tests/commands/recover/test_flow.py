@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 from rich.cells import cell_len
 
+from commands.plan_text import MAY_LOSE, TO_TYPE, WILL_DO, WRONG
 from commands.recover import run as recover
-from commands.recover.plan import MAY_LOSE, TO_TYPE, WILL_DO, WRONG
 from govcloud.errors import GateRefused
 from tests.commands.recover.test_run import FakeInspector
 from tests.dr_drills.repair.model import SILENT, Failure, ModelCloud, get_host

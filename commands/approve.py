@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands.recover.plan import MAX_WIDTH, MAY_LOSE, WILL_DO, build_section, describe_steps, read_stated_loss
+from commands.plan_text import MAX_WIDTH, MAY_LOSE, WILL_DO, build_section, describe_steps, read_stated_loss
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.home import get_state_directory

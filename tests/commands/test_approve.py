@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import topology
-from commands.recover.approve import write_approval
+from commands.approve import write_approval
 from dr_drills.drills import recovery
 from dr_drills.drills.planning import DrillOptions
 from dr_drills.evidence.approvals.approval import read_approval
