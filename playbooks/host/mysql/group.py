@@ -99,7 +99,7 @@ class MemberStatus:
     @property
     def is_reverted(self) -> bool:
         """Whether it is known to have lost transactions. After a boot, nothing on its host can tell."""
-        return bool(subtract_gtids(self.once_executed, self.transactions))
+        return self.state != STOPPED and bool(subtract_gtids(self.once_executed, self.transactions))
 
     @property
     def is_unbroken(self) -> bool:

@@ -82,11 +82,13 @@ def test_the_users_transactions_in_both_logs_are_saved_once(home) -> None:
 
 
 def test_the_group_s_own_transactions_leave_nothing_to_review(home) -> None:
+    """A group that served nobody has only these."""
     write_log(home, *OPENING)
     assert copy_primary(12) == []
 
 
 def test_a_full_copy_is_saved_if_the_logs_lack_a_transaction(home) -> None:
+    """Logs expire after three days."""
     write_log(home, INSERT)
     (saved,) = copy_primary(14)
     assert (saved["transactions"], saved["is_exact"]) == (4, False)
@@ -105,6 +107,7 @@ def test_the_data_stays_if_saving_fails_and_the_attempt_leaves_no_file(home, mon
 
 
 def test_a_kill_before_the_file_has_its_name_does_not_count_as_saved(home) -> None:
+    """The record is written first, so it alone proves nothing."""
     write_log(home, INSERT)
     (saved,) = copy_primary(11)
     (home / "diverged/draft").mkdir()
@@ -115,6 +118,8 @@ def test_a_kill_before_the_file_has_its_name_does_not_count_as_saved(home) -> No
 
 
 def test_a_saved_file_is_published_until_it_is_reviewed(home) -> None:
+    """The space that a full copy needs leaves out the logs."""
+
     def read_metrics():
         metrics.write_metrics(build_offline("north", saved=diverged.list_unreviewed()), SETTINGS, {})
         return dict(line.split() for line in (home / "govcloud_mysql.prom").read_text().splitlines())

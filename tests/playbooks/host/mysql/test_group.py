@@ -131,6 +131,12 @@ def test_a_survivor_restarts_alone_only_until_another_member_has_joined_it() -> 
     assert list_starters(build_offline("away", view=["away", "north"], permits=[ALONE, AT_DR], **RUNNING)) == []
 
 
+def test_a_member_whose_server_does_not_answer_is_not_called_reverted() -> None:
+    """Its transactions are unknown, as for some seconds after every hold."""
+    assert build_offline("north", once_executed=f"{OLD}:1-11").is_reverted
+    assert not MemberStatus("north", once_executed=f"{OLD}:1-11").is_reverted
+
+
 def test_after_a_boot_a_permit_counts_only_if_no_member_has_newer_data() -> None:
     """The host may have come back from a snapshot, which has the permit of that time."""
     survivor = build_offline("away", f"{OLD}:1-10,{NEW}:1-5", ["away"], permits=[ALONE, AT_DR])
