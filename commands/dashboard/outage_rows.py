@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 _UNITS = (
     (86_400, Text("d", "天")),
     (3600, Text("h", "小时")),
-    (60, Text("min", "分")),
+    (60, Text("min", "分钟")),
     (1, Text("s", "秒")),
 )
 

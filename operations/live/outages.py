@@ -41,18 +41,22 @@ class Availability(NamedTuple):
 
 
 class Outage(NamedTuple):
-    """A database or application that is down or, unless `is_confirmed`, may be served by a host that does not answer.
+    """A database or application that no observation from `since` to `observed_at` found serving.
 
-    It was in this state from `since` until `observed_at`. `served_at` is None if it was not seen serving before that.
+    `served_at` is the last one that did, if any. `down_since` is None while a host that does not answer may serve it.
     """
 
     kind: Text
     name: str
-    is_confirmed: bool
     reason: Text
     served_at: datetime | None
     since: datetime
+    down_since: datetime | None
     observed_at: datetime
+
+    @property
+    def is_confirmed(self) -> bool:
+        return self.down_since is not None
 
 
 class OutageTracker:
@@ -64,20 +68,21 @@ class OutageTracker:
 
     def record(self, observations: Iterable[Availability], began: datetime, ended: datetime) -> None:
         """Record a round of probes. Any probe may have run at either end of it, so each bound takes the safer end."""
-        earlier = {(one.kind, one.name, one.is_confirmed): one for one in self.outages}
+        earlier = {(one.kind, one.name): one for one in self.outages if ended - one.observed_at <= MAX_OBSERVATION_GAP}
         outages = []
         for kind, name, is_served, reason, reported_s in observations:
             if is_served:
                 self._served_at[kind, name] = began
                 continue
-            is_confirmed, since = is_served is False, ended - timedelta(seconds=reported_s)
-            last = earlier.get((kind, name, is_confirmed))
-            if last and ended - last.observed_at <= MAX_OBSERVATION_GAP:
-                since = min(since, last.since)
+            since = down_since = ended - timedelta(seconds=reported_s)
+            if last := earlier.get((kind, name)):
+                since, down_since = min(since, last.since), min(down_since, last.down_since or down_since)
             served_at = self._served_at.get((kind, name))
             # A stalled primary looks healthy until its host notices the stall.
             served_at = served_at if served_at and served_at <= since else None
-            outages.append(Outage(kind, name, is_confirmed, reason, served_at, since, ended))
+            outages.append(
+                Outage(kind, name, reason, served_at, since, None if is_served is None else down_since, ended)
+            )
         self.outages = tuple(outages)
 
 

@@ -22,7 +22,7 @@ def test_span_has_its_two_largest_units(seconds, expected):
 
 def test_equal_outages_share_a_row_and_confirmed_ones_lead():
     """The bounds are rounded outwards."""
-    seen = Outage(DATABASE, "a", True, NOTHING, AT - timedelta(seconds=3), AT, AT + timedelta(seconds=20.5))
-    rows = group_outages([seen._replace(name="c", is_confirmed=False, served_at=None), seen, seen._replace(name="b")])
+    seen = Outage(DATABASE, "a", NOTHING, AT - timedelta(seconds=3), AT, AT, AT + timedelta(seconds=20.5))
+    rows = group_outages([seen._replace(name="c", down_since=None, served_at=None), seen, seen._replace(name="b")])
 
     assert [(row.names.en, row.duration.en) for row in rows] == [("a, b", "20 s to 24 s"), ("c", "at least 20 s")]

@@ -112,7 +112,7 @@ def test_outage_replaces_the_finished_drill_and_says_what_to_run(monitor, just_n
 
     monitor.observe(NO_PRIMARY)
 
-    assert re.search(r'class="fail".*citizen-db.*began between', render_part(monitor, "outages"), re.DOTALL)
+    assert re.search(r'class="fail".*citizen-db.*last seen serving', render_part(monitor, "outages"), re.DOTALL)
     assert "govcloud recover" in render_part(monitor, "outage-action")
     assert not re.search("PASS|rows lost", render_part(monitor, "run-state") + render_part(monitor, "timeline"))
     assert "reports/old" in render_part(monitor, "reports")
@@ -124,7 +124,7 @@ def test_city_that_was_silent_from_the_start_is_unknown_for_at_least_some_time(m
 
     panel = render_part(monitor, "outages")
     assert re.search(r'class="unknown".*at least.*citizen-db', panel, re.DOTALL)
-    assert not re.search("chip down|between", panel)
+    assert not re.search("chip down|last seen", panel)
     assert "至少" in render_dashboard(monitor, "zh", "")
 
 

@@ -17,14 +17,14 @@ from topology.derived.protection import list_protection
 
 
 def track(*rounds, reported_s=0.0):
-    """Return (confirmed, last served, since) in seconds. Each round is (its end, whether served), and takes 1 s."""
+    """Return (last served, since, down since) in seconds. Each round is (its end, whether served), and takes 1 s."""
     tracker = OutageTracker()
     for second, is_served in rounds:
         ended = city.AT + timedelta(seconds=second)
         seen = Availability(DATABASE, "db", is_served, reported_s=reported_s)
         tracker.record([seen], ended - timedelta(seconds=1), ended)
     return [
-        (one.is_confirmed, *(at and (at - city.AT).total_seconds() for at in (one.served_at, one.since)))
+        tuple(at and (at - city.AT).total_seconds() for at in (one.served_at, one.since, one.down_since))
         for one in tracker.outages
     ]
 
@@ -42,17 +42,17 @@ def stall(host):
 
 def test_start_lies_between_the_last_good_round_and_the_first_bad_one():
     """Without a good round it has no lower bound, and a later outage does not inherit the start of an earlier one."""
-    assert track((10, True), (12, False), (30, False)) == [(True, 9, 12)]
-    assert track((12, False), (30, False)) == [(True, None, 12)]
+    assert track((10, True), (12, False), (30, False)) == [(9, 12, 12)]
+    assert track((12, False), (30, False)) == [(None, 12, 12)]
     assert track((12, False), (30, True)) == []
-    assert track((12, False), (30, True), (32, False)) == [(True, 29, 32)]
+    assert track((12, False), (30, True), (32, False)) == [(29, 32, 32)]
 
 
 def test_time_without_an_observation_is_not_counted_as_down():
-    """Neither an unknown round nor a pause of the dashboard shows that the outage went on."""
-    assert track((10, True), (12, None), (20, None)) == [(False, 9, 12)]
-    assert track((10, True), (12, False), (14, None), (20, False)) == [(True, 9, 20)]
-    assert track((10, True), (12, False), (900, False)) == [(True, 9, 900)]
+    """An unknown round restarts only the confirmed time, and a long pause of the dashboard restarts both."""
+    assert track((10, True), (12, None), (20, None)) == [(9, 12, None)]
+    assert track((10, True), (12, False), (14, None), (20, False)) == [(9, 12, 20)]
+    assert track((10, True), (12, False), (900, False)) == [(9, 900, 900)]
 
 
 def test_stalled_primary_is_down_for_as_long_as_its_host_reports():
@@ -61,7 +61,7 @@ def test_stalled_primary_is_down_for_as_long_as_its_host_reports():
 
     assert (found.is_served, found.reported_s) == (False, 90.0)
     assert list_unserved(stall(city.STANDBY)) == {}
-    assert track((98, True), (100, False), reported_s=90.0) == [(True, None, 10)]
+    assert track((98, True), (100, False), reported_s=90.0) == [(None, 10, 10)]
 
 
 def test_silent_primary_is_unknown_and_a_stopped_one_is_down():
