@@ -25,7 +25,7 @@ bundle: install
 	$(BIN)/govcloud bundle $(TOPOLOGY) </dev/null
 
 test: check
-	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli)" </dev/null
+	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli or extended)" </dev/null
 	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city or lab_internals or extended)" </dev/null
 
 extended: tools

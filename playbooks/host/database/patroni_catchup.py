@@ -156,6 +156,8 @@ def may_be_replaced_by(upstream: WalHistory, query: patroni_discard.Query) -> bo
     if was_interrupted():  # Patroni was already discarding what the upstream lacks
         return upstream.system == read_control_data()["Database system identifier"]
     local = read_local_history()
+    if accepts_queries() and patroni_discard.has_other_wal(local, upstream, query):
+        return False
     if FAILED_MARKER.exists() and patroni_discard.is_tail_unacknowledged(local, upstream, query):
         return True
     return upstream.contains(local) or (FAILED_MARKER.exists() and are_writes_saved(local, upstream))

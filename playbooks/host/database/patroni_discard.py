@@ -12,15 +12,24 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.database.patroni_diverged import MANIFEST, SaveError, StoppedServer, answer_request, measure_space
+from playbooks.host.database.patroni_diverged import (
+    MANIFEST,
+    SaveError,
+    StoppedServer,
+    answer_request,
+    fingerprint_wal,
+    measure_space,
+)
 from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_wal import (
     ALONE_FOLDER,
     LOSSLESS_FOLDER,
     SAVED_MARKER,
+    SEGMENT_BYTES,
     WalHistory,
     are_writes_saved,
     parse_forks,
+    parse_lsn,
 )
 from playbooks.host.paths import DATA, METRICS_FOLDER, PROGRAMS
 from playbooks.host.systemd import systemctl
@@ -31,6 +40,8 @@ REFUSED_FALLBACK = Path("/run/patroni/rewind-refused")
 """Takes the place of REFUSED_MARKER when the volume is too full to hold it."""
 METRICS = METRICS_FOLDER / "govcloud_diverged.prom"
 RETRY_SECONDS = 600
+SOURCE_STATE = """SELECT system_identifier, timeline_id, pg_current_wal_flush_lsn()::text
+FROM pg_control_system(), pg_control_checkpoint()"""
 Query = Callable[[str], str]
 """Runs SQL on the server that this one will follow. Raises Refused."""
 
@@ -44,11 +55,10 @@ def query_source(conninfo: str, text: str) -> str:
 
 
 def read_source_history(query: Query) -> WalHistory:
-    """Return the source's history as pg_rewind will see it, without its end."""
-    control = "SELECT system_identifier, timeline_id FROM pg_control_system(), pg_control_checkpoint()"
-    system, timeline = query(control).split("|")
+    """Return the source's history as pg_rewind will see it."""
+    system, timeline, end = query(SOURCE_STATE).split("|")
     read = f"SELECT encode(pg_read_binary_file('pg_wal/{int(timeline):08X}.history'), 'escape')"
-    return WalHistory(system, int(timeline), 0, parse_forks(query(read)) if timeline != "1" else {})
+    return WalHistory(system, int(timeline), parse_lsn(end), parse_forks(query(read)) if timeline != "1" else {})
 
 
 def is_tail_unacknowledged(local: WalHistory, source: WalHistory, query: Query) -> bool:
@@ -65,8 +75,30 @@ def is_tail_unacknowledged(local: WalHistory, source: WalHistory, query: Query) 
     return str(theirs[len(own)][0]) in query(f"SELECT pg_ls_dir('{LOSSLESS_FOLDER}', true, false)").split()
 
 
-def save_before_rewind(query: Query) -> None:
-    """Return once this stopped server can be rewound without destroying an acknowledged write. Raises Refused."""
+def has_other_wal(local: WalHistory, source: WalHistory, query: Query) -> bool:
+    """Return whether the two servers have different WAL where their histories say that they have the same.
+
+    That is so if one of them was reverted and resumed on its old timeline. It cannot be seen once either has recycled
+    the last shared segment.
+    """
+    end = local.find_shared_end(source)
+    segment = (end - 1) // SEGMENT_BYTES
+    if not end or not (file := DATA / "pg_wal" / local.file(segment)).exists():
+        return False
+    own = fingerprint_wal(file, end, SEGMENT_BYTES)
+    return _hash_wal(source.file(segment), own["length"], query) not in {"", own["sha256"]}
+
+
+def save_before_reseed(query: Query) -> None:
+    """Return once this stopped server's data can be deleted without losing an acknowledged write. Raises Refused."""
+    save_before_rewind(query, is_reseed=True)
+
+
+def save_before_rewind(query: Query, *, is_reseed: bool = False) -> bool:
+    """Return once this stopped server's data can be replaced without losing an acknowledged write. Raises Refused.
+
+    The result says whether pg_rewind can do that. It takes the fork from the histories, so it cannot if they are wrong.
+    """
     source = read_source_history(query)
     clear_refusal()
     try:
@@ -75,8 +107,15 @@ def save_before_rewind(query: Query) -> None:
             fcntl.flock(lock, fcntl.LOCK_EX)
             server = StoppedServer(PROGRAMS, DATA, lock.fileno())
             local = _read_stopped_history(server)
-            if not (is_tail_unacknowledged(local, source, query) or are_writes_saved(local, source)):
+            if has_other_wal(local, source, query) or (is_reseed and local.system != source.system):
+                # A history without ancestors makes all WAL count, because the true fork is unknown.
+                _save_copy(server, [(source.timeline, 0)])
+                return False
+            is_standby = server.read_control()["Database cluster state"] == "shut down in recovery"
+            is_behind = is_reseed and is_standby and source.contains(local)
+            if not (is_behind or is_tail_unacknowledged(local, source, query) or are_writes_saved(local, source)):
                 _save_commits(server, source, query)
+            return True
     except (SaveError, OSError) as error:
         facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
         record_refusal(facts)
@@ -95,8 +134,18 @@ def _has_same_wal(tail: dict[str, Any], query: Query) -> bool:
 
     Equal histories do not prove that, because two servers can be promoted at the same position.
     """
-    read = f"pg_read_binary_file('pg_wal/{tail['file']}', 0, {tail['length']}, true)"
-    return bool(query(f"SELECT encode(sha256({read}), 'hex')") == tail["sha256"])
+    return bool(_hash_wal(tail["file"], tail["length"], query) == tail["sha256"])
+
+
+def _hash_wal(file: str, length: int, query: Query) -> str:
+    """Return the checksum of the beginning of one of the source's WAL files; empty if it has no such file."""
+    return query(f"SELECT encode(sha256(pg_read_binary_file('pg_wal/{file}', 0, {length}, true)), 'hex')")
+
+
+def _save_copy(server: StoppedServer, reference: list[tuple[int, int]]) -> None:
+    saved = answer_request(server, "save", reference, FOLDER)
+    Path(saved["path"], "automatic").touch()
+    print(f"saved {saved['transactions']} transactions that the primary may lack in {saved['path']}")
 
 
 def _save_commits(server: StoppedServer, source: WalHistory, query: Query) -> None:
@@ -105,9 +154,7 @@ def _save_commits(server: StoppedServer, source: WalHistory, query: Query) -> No
     if list(map(tuple, counted["history"])) == reference and counted["tail"] and _has_same_wal(counted["tail"], query):
         return
     if counted["transactions"] or not counted["exact"]:
-        path = Path(answer_request(server, "save", reference, FOLDER)["path"])
-        (path / "automatic").touch()
-        print(f"saved {counted['transactions']} transactions that the primary lacks in {path}")
+        _save_copy(server, reference)
     if counted["tail"]:  # This permits a re-seed if the rewind fails.
         SAVED_MARKER.write_text(json.dumps({"reference": reference, "tails": [counted["tail"]]}))
 

@@ -10,12 +10,18 @@ import base64
 import json
 import logging
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from patroni import __main__ as patroni_main
+from patroni import psycopg
+from patroni.postgresql.connection import get_connection_cursor
 
+from playbooks.host.database.patroni_discard import save_before_reseed
 from playbooks.host.database.patroni_leadership import LeaderCandidate, Message, Promotion, get_written_key
+from playbooks.host.database.patroni_rest import Refused
+from playbooks.host.database.patroni_revert import RevertWatch
 from playbooks.host.database.patroni_wal import ALONE_FOLDER, LOSSLESS_FOLDER
 
 SKIPPED_TIMELINE = "# Another server may have used this timeline.\n"
@@ -23,7 +29,7 @@ logger = logging.getLogger("patroni.guard")
 
 
 class LeaderGuard:
-    """Wraps the etcd client and the promotion of `ha`, which is Patroni's high-availability loop."""
+    """Wraps the etcd client, the promotion and the re-creation of `ha`, which is Patroni's high-availability loop."""
 
     def __init__(self, ha: Any) -> None:
         self._ha, self._client, self._prefix = ha, ha.dcs._client, ha.dcs.client_path("")  # noqa: SLF001 - no public access
@@ -33,6 +39,8 @@ class LeaderGuard:
         self._run_cycle, ha.run_cycle = ha.run_cycle, self.run_cycle
         self._prepare_promotion = ha.process_sync_replication_prepromote
         ha.process_sync_replication_prepromote = self.prepare_promotion
+        self._reinitialize, ha._do_reinitialize = ha._do_reinitialize, self.reinitialize  # noqa: SLF001 - as above
+        self._watch = RevertWatch(ha, self._read_candidate)
 
     def call_rpc(self, method: str, fields: Message, retry: Any = None) -> Any:
         """Send an etcd request. A write to a key that decides who leads is sent as a guarded transaction."""
@@ -78,6 +86,20 @@ class LeaderGuard:
                 self._may_have_skipped_timelines = False
         return self._run_cycle()
 
+    def reinitialize(self, cluster: Any, *arguments: Any) -> Any:
+        """Let `patronictl reinit` delete the data directory once the commits that the primary lacks are saved."""
+        ha, postgresql = self._ha, self._ha.state_handler
+        if (self._data / "global/pg_control").exists():
+            source = ha.get_remote_member() if ha.is_standby_cluster() else cluster.leader
+            login = ha._rewind._conn_kwargs(source, postgresql.config.rewind_credentials)  # noqa: SLF001 - no public access
+            postgresql.stop(checkpoint=False)
+            try:
+                save_before_reseed(partial(_query_server, login))
+            except Refused as why:
+                logger.warning("This node was not re-created: %s. Fix that, or move %s aside.", why, self._data)
+                return False
+        return self._reinitialize(cluster, *arguments)
+
     def _record_promotion(self, retry: Any) -> Promotion | None:
         promotion = self._read_candidate().plan_promotion(self._find_newest_timeline())
         is_written = self._client.put(f"{self._prefix}promotion", json.dumps(vars(promotion)), retry=retry)
@@ -86,11 +108,24 @@ class LeaderGuard:
     def _read_candidate(self) -> LeaderCandidate:
         rows, postgresql = self._client.get_cluster(self._prefix), self._ha.state_handler
         keys = {row["key"].removeprefix(self._prefix): (row["value"], int(row["mod_revision"])) for row in rows}
-        return LeaderCandidate(postgresql.name, self._prefix, keys, postgresql.role, postgresql.get_replica_timeline)
+        findings = self._watch.reason, self._watch.has_caught_up
+        return LeaderCandidate(
+            postgresql.name, self._prefix, keys, postgresql.role, postgresql.get_replica_timeline, *findings
+        )
 
     def _find_newest_timeline(self) -> int:
         files = sorted(self._data.glob("pg_wal/*.history"), reverse=True)
         return next((int(file.stem, 16) for file in files if file.read_text() not in {SKIPPED_TIMELINE, ""}), 1)
+
+
+def _query_server(login: dict[str, Any], text: str) -> str:
+    """Run SQL and return the rows as psql prints them. Raises Refused."""
+    try:
+        with get_connection_cursor(**login) as cursor:
+            cursor.execute(text.encode())
+            return "\n".join("|".join("" if one is None else str(one) for one in row) for row in cursor)
+    except psycopg.Error as error:
+        raise Refused(f"cannot read the primary's timeline history: {error}") from error
 
 
 def _set_marker(path: Path, *, exists: bool) -> None:

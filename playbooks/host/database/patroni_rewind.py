@@ -16,7 +16,7 @@ from playbooks.host.files import flush_path
 from playbooks.host.paths import DATA, PROGRAMS, locate_program
 
 REWIND_MARKER = DATA.with_name("rewinding")
-"""A marker file that is locked while pg_rewind runs. It remains if pg_rewind may have left the data half changed."""
+"""A marker file that is locked while pg_rewind runs. It remains if only a base backup can repair the data."""
 FAILED_MARKER = DATA.with_name("rewind-failed")
 """A marker file that shows that pg_rewind cannot run, or failed before it changed any data."""
 FETCH_PROGRAM = locate_program("patroni_fetch.py")
@@ -82,7 +82,7 @@ def main(argv: list[str]) -> int:
         return 1
     FAILED_MARKER.unlink(missing_ok=True)
     try:
-        save_before_rewind(partial(query_source, argv[argv.index("--source-server") + 1]))
+        can_rewind = save_before_rewind(partial(query_source, argv[argv.index("--source-server") + 1]))
     except Refused as why:
         print(why, file=sys.stderr)
         FAILED_MARKER.touch()
@@ -92,6 +92,9 @@ def main(argv: list[str]) -> int:
         fcntl.flock(marker, fcntl.LOCK_EX)
         draft.rename(REWIND_MARKER)
         flush_path(REWIND_MARKER.parent)
+        if not can_rewind:  # The data are saved, and the marker makes patroni_catchup.py replace them.
+            print("the timeline histories do not show where the WAL diverged: a re-seed follows", file=sys.stderr)
+            return 1
         result = run_rewind(argv)
         if not result.returncode:
             remove_diverged_wal(result.stderr)

@@ -7,15 +7,18 @@ import json
 import os
 import re
 import subprocess
+import sys
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from playbooks.host.paths import DATA, PROGRAMS
 
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups") if not os.geteuid() else ()
 SEGMENT_BYTES = 16 << 20
+PAGE_BYTES = 8192
 SAVED_MARKER = DATA.parents[1] / "diverged/.saved"
 """Written after diverged writes were saved: the new primary's history, and where the saved WAL ends."""
 LOSSLESS_FOLDER = "govcloud-lossless"
@@ -40,6 +43,20 @@ class WalHistory:
         earlier = {timeline: end for timeline, end in self.forks.items() if timeline < other.timeline}
         return self.system == other.system and other.forks == earlier and other.end <= ends.get(other.timeline, -1)
 
+    def find_shared_end(self, other: WalHistory) -> int:
+        """Return the position up to which another server has the same WAL, if both histories are true."""
+        shared = 0
+        for (timeline, end), (other_timeline, other_end) in zip(self._list_ends(), other._list_ends(), strict=False):
+            if timeline != other_timeline or self.system != other.system:
+                break
+            shared = min(end, other_end)
+            if end != other_end:
+                break
+        return shared
+
+    def _list_ends(self) -> list[tuple[int, int]]:
+        return [*self.forks.items(), (self.timeline, self.end)]
+
     def list_timelines(self) -> list[list[int]]:
         """Return each timeline with the LSN at which it begins, oldest first."""
         return [list(pair) for pair in zip([*self.forks, self.timeline], [0, *self.forks.values()], strict=True)]
@@ -63,6 +80,22 @@ def parse_segment(file: str) -> int:
 
 def parse_forks(history: str) -> dict[int, int]:
     return {int(command): parse_lsn(lsn) for command, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
+
+
+def has_wal_up_to(data: Path, end: int, position: int) -> bool:
+    """Return whether a server whose last complete record ends at `end` has all WAL that was flushed at `position`.
+
+    A flush can stop inside a record, but only at the end of a page. That page must then be in the server's files.
+    """
+    if position <= end or position % PAGE_BYTES:
+        return position <= end
+    segment, offset = divmod(position - PAGE_BYTES, SEGMENT_BYTES)
+    for file in data.glob(f"pg_wal/{'?' * 8}{segment >> 8:08X}{segment & 255:08X}"):
+        with suppress(OSError), file.open("rb") as wal:
+            wal.seek(offset + 8)  # the page's address, which is an older one in a recycled file
+            if int.from_bytes(wal.read(8), sys.byteorder) == position - PAGE_BYTES:
+                return True
+    return False
 
 
 def list_saved_tails(local: WalHistory) -> list[dict[str, Any]]:

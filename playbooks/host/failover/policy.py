@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from playbooks.host.database.patroni_leadership import REVERTED_TAG
 from playbooks.host.etcd import Entry, Transaction
 
 PREFIX = "/govcloud/failover/"
@@ -194,7 +195,8 @@ def _list_synchronous_standbys(state: ClusterState, primary: str) -> list[str]:
     return [
         name
         for name, member in members.items()
-        if member.get("state") == "running" and not (member.get("tags") or {}).get("nofailover")
+        if member.get("state") == "running"
+        and not any(map((member.get("tags") or {}).get, ("nofailover", REVERTED_TAG)))
     ]
 
 

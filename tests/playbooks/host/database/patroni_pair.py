@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
+import shutil
+import signal
 import subprocess
 import sys
 import uuid
@@ -53,6 +56,36 @@ class PatroniProcess:
         with (self.root / "log").open("a") as log:
             environ = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8"}
             self._process = subprocess.Popen(argv, cwd="/", env=environ, stdout=log, stderr=log)
+
+    def stop(self):
+        """Stop Patroni and PostgreSQL cleanly."""
+        self._process.terminate()
+        self._process.wait(90)
+
+    def take_snapshot(self):
+        """Copy the data directory as a storage snapshot does, while nothing writes to it."""
+        self.signal_server(signal.SIGSTOP)
+        try:
+            subprocess.run(["cp", "-a", self.server.data, self.root / "snapshot"], check=True, timeout=120)
+        finally:
+            self.signal_server(signal.SIGCONT)
+        (self.root / "snapshot/postmaster.pid").unlink()
+
+    def revert(self):
+        shutil.rmtree(self.server.data)
+        (self.root / "snapshot").rename(self.server.data)
+
+    def read_key(self, name):
+        key = encode(f"/service/{self._scope}/{name}")
+        rows = httpx.post(f"{self._etcd}/kv/range", json={"key": key}).json().get("kvs", ())
+        return "".join(base64.b64decode(row["value"]).decode() for row in rows)
+
+    def write_key(self, name, value):
+        request = {"key": encode(f"/service/{self._scope}/{name}"), "value": encode(json.dumps(value))}
+        httpx.post(f"{self._etcd}/kv/put", json=request).raise_for_status()
+
+    def list_copies(self):
+        return list(self.root.glob("diverged/timeline-*"))
 
     def list_server_processes(self):
         with suppress(OSError, psutil.Error):

@@ -61,6 +61,7 @@ def test_rewind_is_refused_until_there_is_space_for_the_copy(diverged) -> None:
 
 
 def test_space_metrics_predict_the_refusal(diverged) -> None:
+    """A warning that used another rule than the save could stay silent until the incident."""
     old, new = diverged
     metrics = run_python(old, FULL_VOLUME + "print(*discard.list_space_metrics())").stdout.split()
 

@@ -35,7 +35,7 @@ def miss_promotion(old, new):
 
 
 def count_saved_rows(node):
-    (copy,) = node.root.glob("diverged/timeline-*")
+    (copy,) = node.list_copies()
     assert json.loads((copy / "diverged.json").read_text())["transactions"] >= 1
     return int(run_as_postgres(copy / "query", "-Atc", "SELECT count(*) FROM acknowledged").stdout)
 

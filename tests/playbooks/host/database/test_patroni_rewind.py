@@ -21,7 +21,7 @@ def rewind(tmp_path, monkeypatch):
     monkeypatch.setattr(patroni_rewind, "PROGRAMS", tmp_path)
     monkeypatch.setattr(patroni_rewind, "REWIND_MARKER", tmp_path / "rewinding")
     monkeypatch.setattr(patroni_rewind, "FAILED_MARKER", tmp_path / "rewind-failed")
-    monkeypatch.setattr(patroni_rewind, "save_before_rewind", lambda _: None)
+    monkeypatch.setattr(patroni_rewind, "save_before_rewind", lambda _: True)
 
     def run(script, *words):
         (tmp_path / "pg_rewind").write_text(f"#!/bin/sh\n{script}\n")

@@ -41,6 +41,7 @@ def test_votes_from_two_sites_hand_over_to_the_synchronous_standby() -> None:
         ({STANDBY: None}, "no-synchronous-standby"),
         ({STANDBY: json.dumps({"state": "starting"})}, "no-synchronous-standby"),
         ({STANDBY: json.dumps({"state": "running", "tags": {"nofailover": True}})}, "no-synchronous-standby"),
+        ({STANDBY: json.dumps({"state": "running", "tags": {"govcloud_reverted": True}})}, "no-synchronous-standby"),
         (SLOTS, "rate-limit"),
         (build_vote("c", term=TERM - 1), "not-confirmed"),
         (build_vote("c", reachable=()), "not-confirmed"),
