@@ -55,7 +55,7 @@ def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapsho
         holder=serving if serving in city else NO_SITE,
         copies=frozenset(online - {serving}) if serving else _list_newest_sites(members, city),
         quorum=to_tristate(any(one.has_majority and len(one.members) > 1 for one in members.values())),
-        forced=next((site for site, one in members.items() if site in city and ALONE in one.permits), NO_SITE),
+        forced=next((site for site, one in members.items() if site in city and _is_alone(one)), NO_SITE),
         # A member that does not answer may have taken over, unless a group runs without it.
         one_store=to_tristate(True if serving or len(members) == len(hosts) else None),
         follows={
@@ -73,6 +73,11 @@ def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapsho
         kind=hosts[0].kind,
         data_copies={site: _describe_copy(one, members) for site, one in members.items()},
     )
+
+
+def _is_alone(member: MemberStatus) -> bool:
+    """Return whether a member has taken over alone. After a boot, its permit may be that of a snapshot."""
+    return ALONE in member.permits and (member.is_unbroken or member.is_in_group)
 
 
 def _build_node(member: MemberStatus | None, *, is_online: bool, is_off: bool) -> ObservedNode:
