@@ -61,9 +61,14 @@ def _list_city_contexts(state: ClusterState) -> Iterator[PlanContext]:
 
 
 def _list_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    """Yield a failover to each active site. One whose database is down counts only if no other copy is left."""
-    is_last_resort = not any(map(state.has_promotable_copy, state.city)) and not any(list_forced_contexts(state))
-    yield from (one for one in _list_city_contexts(state) if is_last_resort or state.has_promotable_copy(one.to))
+    """Yield a failover to each active site that can be elected, the one with the newest data first.
+
+    A site whose database is down counts only if no other copy is left.
+    """
+    eligible = [one for one in _list_city_contexts(state) if one.to not in state.outdated]
+    running = [one for one in eligible if state.has_promotable_copy(one.to)]
+    if running or not any(list_forced_contexts(state)):
+        yield from sorted(running or eligible, key=lambda one: state.rank_copy(one.to), reverse=True)
 
 
 def _list_takeover_contexts(state: ClusterState) -> Iterator[PlanContext]:

@@ -15,7 +15,7 @@ from health.probes.mysql import read_member
 from health.probes.patroni import read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
 from health.readings import Readings
-from playbooks.host.database import patroni_leadership
+from playbooks.host.database.patroni_leadership import LeaderCandidate
 from playbooks.host.mysql import group
 from tests.dr_drills import city
 from tests.dr_drills.failover.observe.test_cluster_state import CITY as CITY_SCOPE
@@ -111,11 +111,12 @@ class Postgresql:
         """Return the sites whose leader guard lets them take the vacant lease."""
         keys = {name: (entry.text, entry.revision) for name, entry in self._build_keys(case).entries.items()}
         running = [site for site in case.intact if site != DR and len(case.list_sites("site-lost")) < 2]
-        candidates = {
-            site: patroni_leadership.LeaderCandidate(PATRONI_HOSTS[site], "", keys, "replica", lambda: 2)
+        missing = {site: "it lacks recorded WAL" * (case.data[site] == "reverted") for site in running}
+        guards = {
+            site: LeaderCandidate(PATRONI_HOSTS[site], "", keys, "replica", lambda: 2, missing[site])
             for site in running
         }
-        return [site for site, one in candidates.items() if not one.find_refusal() and case.data[site] != "reverted"]
+        return [site for site, guard in guards.items() if not guard.find_refusal()]
 
     def _read_patroni(self, case, site):
         if case.states[site] in LOST:
@@ -148,7 +149,10 @@ class Postgresql:
         names, members = [PATRONI_HOSTS[site] for site in case.trusted], {}
         for site in set(case.intact) - {DR}:
             status = self._read_patroni(case, site)
-            tags = {"govcloud_reverted": True} if case.data[site] == "reverted" else {}
+            tags = {
+                "govcloud_reverted": case.data[site] == "reverted",
+                "govcloud_complete": case.data[site] == "newest",
+            }
             members[f"members/{PATRONI_HOSTS[site]}"] = {
                 "timeline": status.timeline,
                 "xlog_location": status.replayed,
