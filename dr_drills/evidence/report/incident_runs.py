@@ -13,6 +13,7 @@ from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.record import RunRecord
 from govcloud.text import Text
+from topology.planning.candidates import LOSSY_PLANS
 
 IncidentRun = Mapping[str, Any]
 BEFORE, AFTER = "before", "after"
@@ -56,7 +57,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
         "to": request["case"]["to"],
         "rto_s": script["rto_s"],
         "rpo_s": script["rpo_s"],
-        "may_lose_data": script["scenario"]["expect"]["rows"] != "none",
+        "may_lose_data": request["kind"] in LOSSY_PLANS,
         "seen_down": facts["incident"]["seen_down"],
         "still_down_at": parse_time(promotion.at),
         "restored_at": restored,

@@ -54,7 +54,7 @@ class LocalHosts:
 
 
 def read_saved(hosts, kind, names):
-    facts = build_facts(SECOND_RUN, CITY[0], {"seen_down": {}, "earlier": []}, "none", 0.0)
+    facts = build_facts(SECOND_RUN, CITY[0], {"seen_down": {}, "earlier": []}, 0.0)
     with Journal.begin(hosts.root / "run", "run", facts) as journal:
         reader = HostRecordReader([Server(name, kind) for name in names], hosts, None)
         reader.record_saved_copies(RunLog(journal, lambda _: None, time.monotonic))

@@ -36,10 +36,10 @@ RETURNED = (
 )
 
 
-def build_facts(name: str, to: str, incident: Mapping[str, Any], rows: str, rpo_s: float) -> dict[str, Any]:
+def build_facts(name: str, to: str, incident: Mapping[str, Any], rpo_s: float) -> dict[str, Any]:
     plan = name.rpartition("-")[0]
     script = {
-        "scenario": {"mends": True, "expect": {"rows": rows}},
+        "scenario": {"mends": True},
         "services": [SERVICE],
         "faults": [],
         "courses": [{"kind": plan, "case": {"lost": CITY, "to": to}}],
@@ -64,13 +64,13 @@ def finish(run: Builder, t: float, changes: Mapping[str, Any]) -> tuple[Event, .
 def build_failover(
     hosts: Sequence[Mapping[str, Any]] = (build_host(DR, REPLICATED),),
     seen_down: float = SEEN_DOWN,
-    rows: str = "tier",
+    name: str = FIRST_RUN,
     rpo_s: float = 0.0,
 ) -> tuple[Event, ...]:
     """Return the journal of the failover, whose test clients saw a short outage and lost nothing."""
     run, incident = Builder(), {"seen_down": {SERVICE: at(seen_down)}, "earlier": []}
     witness = {"who": "wu.min", "site": "anxi", "signed_at": (START - timedelta(seconds=60)).isoformat()}
-    began = build_facts(FIRST_RUN, DR, incident, rows, rpo_s)
+    began = build_facts(name, DR, incident, rpo_s)
     run.at(0, EventKind.RUN_BEGAN, **began, witnesses=[witness])
     run.at(1, EventKind.HOSTS_READ, "before", hosts=hosts)
     run.at(2, EventKind.APPROVAL, "second-person", **AGREED)
@@ -87,7 +87,7 @@ def build_failback(
 ) -> tuple[Event, ...]:
     """Return the journal of the failback that follows `first`. `changes` override its test clients' measurements."""
     run, incident = Builder(), {"seen_down": {}, "earlier": list_incident_runs(RunRecord(tuple(first)))}
-    run.at(1000, EventKind.RUN_BEGAN, **build_facts(SECOND_RUN, "donghai", incident, "none", 0.0) | {"cloud": cloud})
+    run.at(1000, EventKind.RUN_BEGAN, **build_facts(SECOND_RUN, "donghai", incident, 0.0) | {"cloud": cloud})
     run.at(1001, EventKind.HOSTS_READ, "before", hosts=hosts)
     total = {"copies": copies, "transactions": sum(one["transactions"] for one in copies), "exact": True}
     run.at(1030, EventKind.HOSTS_READ, "after", services={SERVICE: total})

@@ -73,7 +73,7 @@ def test_rpo_is_judged_by_the_age_of_the_lost_writes(rpo_s, verdict):
 
 def test_writes_saved_after_a_synchronous_failover_may_be_unacknowledged():
     """The old primary may have been waiting for its standby."""
-    assert judge(build_failback(build_failover(rows="none")))[1]["R02"] == "unknown"
+    assert judge(build_failback(build_failover(name="failover-20261122T210000Z")))[1]["R02"] == "unknown"
 
 
 def test_short_incident_without_later_commits_passes_only_after_the_comparison():
