@@ -43,6 +43,18 @@ class CloudDiagnosis:
         planned = self.assessment.planned
         return planned is not None and planned.resolved.courses[0].kind in {PlanKind.FAILBACK, PlanKind.TAKE_BACK}
 
+    @property
+    def is_awaiting_lost_hosts(self) -> bool:
+        """Whether every copy that the plan cannot read is on a host that `recover` can neither reach nor start."""
+        services = self.assessment.planned.resolved.services if self.assessment.planned else ()
+        unread = [
+            host
+            for host in self.state.hosts
+            if host.host.service in services
+            and not self.state.worlds[host.host.service].has_promotable_copy(host.host.site)
+        ]
+        return bool(unread) and not any(host.report or host.server == "SHUTOFF" for host in unread)
+
     def list_unconfirmed_sites(self) -> list[str]:
         """Return the sites whose databases the plan must find off, although neither SSH nor Nova reaches them."""
         steps = self.assessment.planned.steps if self.assessment.planned else ()

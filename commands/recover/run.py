@@ -186,9 +186,8 @@ class RecoverCommand:
             self._repair(due, diagnosis.rejoin)
             return True
         # The server with the newest writes may be booting or replaying WAL, and then nothing needs to be lost.
-        may_return = (
-            diagnosis.assessment.is_forced_failover and not is_signed and progress.should_wait(diagnosis.findings, now)
-        )
+        may_return = diagnosis.assessment.is_forced_failover and not (is_signed or diagnosis.is_awaiting_lost_hosts)
+        may_return = may_return and progress.should_wait(diagnosis.findings, now)
         if planned and not may_return and not progress.is_settling(diagnosis.findings, now):
             is_repeat = bool(self._plan_code) and planned.resolved.courses == self._plans[-1].resolved.courses
             if is_repeat or len(self._plans) >= MAX_PLANS:

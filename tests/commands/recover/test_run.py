@@ -318,6 +318,24 @@ def test_forced_failover_comes_only_after_every_repair(
     assert (city.recover(yes=True)[0], repairs_before_plan) == ((0, []) if returns else (4, [3]))
 
 
+def test_forced_failover_does_not_wait_for_a_host_that_is_cut_off(
+    cloud: Cloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Nova shows the newest server as running, so there is nothing to repair, and waiting would prolong the outage."""
+    city, offered_at = cloud("newest-lost"), []
+    observe_model = city.observe
+
+    def observe_cut_host() -> CloudState:
+        state = observe_model()
+        hosts = tuple(host if host.report else replace(host, server="ACTIVE") for host in state.hosts)
+        return replace(state, hosts=hosts, api_errors={})
+
+    monkeypatch.setattr(city, "observe", observe_cut_host)
+    monkeypatch.setattr(recover, "execute_run", lambda *_: offered_at.append(city.now) or 4)
+
+    assert (city.recover(yes=True)[0], offered_at) == (4, [0.0])
+
+
 def test_saved_commits_are_a_warning_and_a_refused_rewind_is_a_failure(cloud: Cloud) -> None:
     """Neither is waited for."""
     city, host = cloud("well"), get_host("postgresql", "b")
