@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.lab.serve.approvers import create_approvers
-from tests.lab.serve.database_pair import DatabasePair, open_database_pair
+from tests.lab.serve.database_pair import DR_HOST, DatabasePair, open_database_pair
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.single_site import LAB
@@ -61,16 +61,33 @@ def test_newest_server_is_brought_back_instead_of_losing_its_writes(pair: Databa
 
 
 def test_approved_forced_failover_saves_the_writes_that_it_loses(pair: DatabasePair, tmp_path: Path) -> None:
-    """The newer server is started after the plan, and `recover` reports the copy that its host makes."""
-    city = pair.city
-    operator = OnCallOperator(city.govcloud, city.path, create_approvers(tmp_path, city.path, ("li.na", "chen.jing")))
+    """The operator chooses the stale standby. The newer server is started after the plan, and saves a copy."""
+    city, people = pair.city, create_approvers(tmp_path, pair.city.path, ("li.na", "chen.jing"))
+    operator = OnCallOperator(city.govcloud, city.path, people, ("--to", pair.primary.split("-")[1]))
     pair.miss_promotion()
 
     plan = operator.wait_for_recovery_plan()
-    assert (plan["plan"], plan["second_person"], plan["dr_ahead"].keys()) == ("forced-failover", True, {"records"})
+    assert (plan["plan"], plan["second_person"], plan["dr_ahead"]) == ("forced-failover", True, {"records": "yes"})
     assert plan["may_lose"]["seconds"] > 0
     document = operator.recover(0, signed=True)
 
     assert pair.list_rows(pair.primary) == pair.list_rows(pair.standby) == ["older"]
     assert pair.list_saved_rows(pair.standby) == ["newer", "older"]
     assert ("commits-saved", pair.standby) in {(one["id"], one["where"]) for one in document["warnings"]}
+
+
+def test_newer_dr_replica_is_promoted_instead_of_the_stale_standby(pair: DatabasePair, tmp_path: Path) -> None:
+    """No site is fenced, the row stays live, and it is still there after the failback."""
+    city = pair.city
+    operator = OnCallOperator(city.govcloud, city.path, create_approvers(tmp_path, city.path, ("li.na", "chen.jing")))
+    pair.miss_promotion()
+
+    plan = operator.wait_for_recovery_plan()
+    assert (plan["plan"], plan["to"]) == ("forced-failover", "away")
+    served = operator.recover(1, signed=True)
+
+    assert (served["services"]["records"]["leader"], served["clients"]["records"]["served"]) == ("away", "yes")
+    assert "site-fenced" not in {one["id"] for one in served["remaining"]}
+    assert pair.list_rows(DR_HOST) == ["newer", "older"]
+    operator.recover(0)
+    assert pair.list_rows(pair.primary) == pair.list_rows(pair.standby) == ["newer", "older"]

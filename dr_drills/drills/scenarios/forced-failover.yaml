@@ -1,9 +1,9 @@
 # The last resort when the only server with every acknowledged write does not come back.
 scenario: forced-failover
-title: {zh: '强制切换到数据落后的备库', en: "Forced failover to an outdated standby"}
+title: {zh: '强制切换到幸存的副本', en: "Forced failover to a surviving copy"}
 meaning:
-  zh: '目前没有主库，且只有指定中心的数据库存有全部已确认的写入。确认其已停止并经第二人批准后，提升另一生产中心的备库；该备库没有的写入会丢失。'
-  en: "There is no primary, and only the given site's database has every acknowledged write. Once it is confirmed off and a second person approves, the standby at the other active site is promoted. Writes that this standby lacks are lost."
+  zh: '目前没有主库，也无法自动选出。确认该数据库的其他候选服务器均已停止并经第二人批准后，提升所选的副本；该副本没有的写入会丢失。'
+  en: "There is no primary, and none can be elected. Once the database's other candidates are confirmed off and a second person approves, the chosen copy is promoted. Writes that this copy lacks are lost."
 needs: [site]
 levels: [tabletop, full]
 mends: true

@@ -47,10 +47,11 @@ class DatabasePair:
         return self.city.govcloud.run("recover", self.city.path, option, "--json", expect=code, limit=600).document
 
     def miss_promotion(self) -> None:
-        """Leave only `primary` running, after `standby` was promoted, acknowledged the row `newer`, and crashed."""
+        """Promote `standby`, let it and the DR replica get the row `newer`, crash it, and start `primary` again."""
         self.run(self.primary, "systemctl stop patroni")
         self.wait_for_leader(self.standby)
         self.query(self.standby, "INSERT INTO marks VALUES ('newer')")
+        assert any("newer" in self.list_rows(DR_HOST) for _ in poll(WAIT_S, 0.5))
         self.injector.inject("power", "host", self.standby)
         self.run(self.primary, "systemctl start patroni")
         self.wait_for_leader("")

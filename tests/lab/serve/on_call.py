@@ -25,15 +25,16 @@ def without_lab(place: LabLayout, seat: str = "") -> tuple[str, ...]:
 
 @dataclass(frozen=True)
 class OnCallOperator:
-    """An operator who runs `recover`. `people` holds the approvers' private keys."""
+    """An operator who runs `recover`. `people` holds the approvers' private keys, and `options` go to every run."""
 
     govcloud: Govcloud
     topology: Path
     people: Mapping[str, Path]
+    options: tuple[str, ...] = ()
 
     def plan_recovery(self) -> dict[str, Any]:
         """Return the JSON document of `recover --plan-only`."""
-        ended = self.govcloud.run("recover", self.topology, "--plan-only", "--json", expect=None)
+        ended = self.govcloud.run("recover", self.topology, "--plan-only", "--json", *self.options, expect=None)
         assert ended.code in {0, 1}, ended.text
         return ended.document
 
@@ -48,7 +49,7 @@ class OnCallOperator:
     def recover(self, code: int, *off: str, signed: bool = False) -> dict[str, Any]:
         """Run `recover`, with attestations for the sites in `off` and an approval of data loss if needed."""
         way = self.wait_for_recovery_plan() if off or signed else {}
-        words = self._sign_plan(way["plan_sha256"], off) if way else ()
+        words = (*self.options, *(self._sign_plan(way["plan_sha256"], off) if way else ()))
         ended = self.govcloud.run("recover", self.topology, "--yes", "--json", *words, expect=None, limit=LIMIT_S)
         assert ended.code == code, ended.text
         for run in ended.document["runs"]:
