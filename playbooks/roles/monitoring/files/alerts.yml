@@ -337,8 +337,8 @@ groups:
         annotations:
           summary: "Review the {{ $value }} transaction(s) in {{ $labels.path }} on {{ $labels.instance }}, which its group lacks"
           summary_zh: "请核对 {{ $labels.instance }} 的 {{ $labels.path }} 中组内缺少的 {{ $value }} 个事务"
-          action: "Review the file in `/var/lib/mysql/diverged` with the department, and re-enter what is missing. Then delete the file."
-          action_zh: "与所属部门核对 `/var/lib/mysql/diverged` 中的文件，补录缺失的数据，然后删除该文件。"
+          action: "Read the file with the department, and re-enter what is missing. Then delete it, or create `FILE.reviewed` beside it."
+          action_zh: "与所属部门核对该文件，补录缺失的数据。然后删除该文件，或在其旁创建 `FILE.reviewed`。"
           runbook_url: docs/reference/alerts.md#mysqltransactionssaved
       - alert: CacheNoPrimary
         expr: sum by (service, cache) (govcloud_redis_serving) != 1
