@@ -57,6 +57,7 @@ def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
         "notices": list(_list_notices(monitor)),
         "status": status,
         "outages": group_outages(outages),
+        "may_miss_runs": bool(monitor.other_runs.error),
         "saved_writes": monitor.saved_writes,
         "progress": progress,
         "rehearsals": history.rehearsals if history else None,

@@ -126,6 +126,9 @@ def test_city_that_was_silent_from_the_start_is_unknown_for_at_least_some_time(m
     assert re.search(r'class="unknown".*at least.*citizen-db', panel, re.DOTALL)
     assert not re.search("chip down|last seen", panel)
     assert "至少" in render_dashboard(monitor, "zh", "")
+    assert "another machine" not in render_part(monitor, "outage-action")
+    monitor.other_runs.error = city.SILENT.reason
+    assert "another machine" in render_part(monitor, "outage-action")
 
 
 @pytest.mark.parametrize(("fault_in_s", "is_shown"), [(-300, False), (300, True)])
