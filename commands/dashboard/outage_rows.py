@@ -45,7 +45,8 @@ def group_outages(outages: Iterable[Outage]) -> list[OutageRow]:
 
 def format_span(span: timedelta, unit_count: int = 2) -> Text:
     """Return a length of time in its largest units, rounded down."""
-    left, parts = max(0, int(span.total_seconds())), []
+    left = max(0, int(span.total_seconds()))
+    parts: list[Text] = []
     for size, unit in _UNITS:
         count, left = divmod(left, size)
         if count or parts or size == 1:

@@ -188,7 +188,7 @@ def test_unfinished_recovery_is_shown_with_the_outage_and_does_not_explain_it(mo
         monitor.observe(NO_PRIMARY)
     assert "citizen-db" in render_part(monitor, "outages")
     assert "lin.wei" in render_part(monitor, "outage-action")
-    assert "govcloud" not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
+    assert "<code>" not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
 
     monitor.observe(NO_PRIMARY)
-    assert re.findall(r"govcloud (\w+)", render_part(monitor, "run-state")) == ["recover"]
+    assert re.findall(r"<code>govcloud (\w+)", render_part(monitor, "run-state")) == ["recover"]
