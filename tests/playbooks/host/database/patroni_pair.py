@@ -145,6 +145,8 @@ class PatroniProcess:
 def patroni_pair(etcd_port, *, is_guarded=True, is_synchronous=True):
     """Yield a primary and its streaming standby."""
     timings = {"ttl": 30, "loop_wait": 1, "retry_timeout": 10}
+    if is_synchronous:  # These are the role's defaults. Patroni's own lag limit would hide a reverted primary.
+        timings |= {"maximum_lag_on_failover": 1 << 62, "primary_start_timeout": 0}
     cluster = {
         "scope": uuid.uuid4().hex,
         "etcd3": {"host": f"127.0.0.1:{etcd_port}"},
