@@ -143,6 +143,16 @@ def describe_rebuilds(assessment: RecoveryAssessment, path: Path) -> Iterator[Te
         yield format_command("govcloud", "restore", path, "--service", name, "--rebuild")
 
 
+def describe_missing_attestations(sites: Sequence[str]) -> Text:
+    names = abbreviate_names(sites)
+    return Text(
+        f"warning: neither SSH nor Nova reaches {names.en}, and --vouched is missing. Unless a power-off command "
+        "confirms that the databases there are off, the plan will wait and then fail.",
+        f"警告：SSH 与 Nova 均无法连接 {names.zh}，且未提供 --vouched。"
+        "除非断电命令能确认其数据库已关闭，否则方案将在等待后失败。",
+    )
+
+
 def describe_repair(repair: Repair) -> Text:
     return Text(*(text.format(host=repair.host, unit=repair.unit, to=repair.to) for text in REPAIRS[repair.action]))
 

@@ -248,6 +248,9 @@ class RecoverCommand:
         console, options = self._console, self._options
         self._show(diagnosis)
         say_lines(console, output.describe_actions((), diagnosis.assessment))
+        signed = options.drill_options
+        if signed.approval and not signed.attestation_files and (sites := diagnosis.list_unconfirmed_sites()):
+            console.note(output.describe_missing_attestations(sites))
         if planned.resolved.courses[0].kind is not self._rejoin or planned.needs_second_person:
             confirm_plan(console, planned, options)
         self._rejoin = None

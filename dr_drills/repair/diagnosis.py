@@ -93,7 +93,7 @@ def diagnose_cloud(state: CloudState) -> tuple[RepairFinding, ...]:
             causes += _diagnose_server(state, host)
     explained = {cause.where for cause in causes if not cause.is_advisory}
     explained |= {host.name for host in state.hosts if host.host.site in lost}
-    checks = [_describe_check(check, state) for check in state.checks if not _is_link_unmeasured(check, state, lost)]
+    checks = [_describe_check(check, state) for check in state.checks if not _is_link_unmeasured(check, state)]
     named = {(cause.component, cause.where) for cause in causes}
     rest = [
         cause
@@ -113,13 +113,14 @@ def list_warnings(state: CloudState) -> tuple[RepairFinding, ...]:
     return tuple(replace(_describe_check(check, state), needs_operator=True) for check in state.warnings)
 
 
-def _is_link_unmeasured(check: CheckResult, state: CloudState, lost: set[str]) -> bool:
-    """Return whether a link check fails at a site with an unreachable host, which may be the host that is pinged."""
-    ends = {*check.subject.split(" - ")} - lost
-    return check.rule == "S61" and any(
-        host.host.site in ends and not host.report and "S71" in state.list_failing_rules(host.name)
-        for host in state.hosts
-    )
+def _is_link_unmeasured(check: CheckResult, state: CloudState) -> bool:
+    """Return whether a link check fails at a site that is fenced, or has an unreachable host that may be pinged."""
+    if check.rule != "S61":
+        return False
+    silent = {
+        host.host.site for host in state.hosts if not host.report and "S71" in state.list_failing_rules(host.name)
+    }
+    return not (silent | state.fenced).isdisjoint(check.subject.split(" - "))
 
 
 def _find_lost_sites(state: CloudState) -> set[str]:

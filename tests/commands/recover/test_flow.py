@@ -1,5 +1,6 @@
 """What a person at a terminal reads and answers during `recover`, on the three-site model."""
 
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -7,6 +8,7 @@ from rich.cells import cell_len
 
 from commands.plan_text import MAY_LOSE, TO_TYPE, WILL_DO, WRONG
 from commands.recover import run as recover
+from dr_drills.drills.planning import DrillOptions
 from govcloud.errors import GateRefused
 from tests.commands.recover.test_run import FakeInspector
 from tests.dr_drills.repair.model import SILENT, Failure, ModelCloud, get_host
@@ -94,6 +96,17 @@ def test_failover_to_the_dr_site_is_not_undone_by_the_same_command(cloud, monkey
 
     assert (code, len(ran), city.orders) == (1, 1, [])
     assert output.split()[-3:] == ["govcloud", "recover", "city.yaml"]
+
+
+@pytest.mark.parametrize("vouched", [(), (Path("a.off"), Path("b.off"))])
+def test_approval_without_attestations_gets_a_warning(cloud, monkeypatch, vouched):
+    """The plan would otherwise wait for a quarter of an hour without saying why."""
+    city = cloud("city-lost")
+    monkeypatch.setattr(recover, "execute_run", lambda *_: 6)
+
+    city.recover(yes=True, drill_options=DrillOptions(approval=Path("signed"), attestation_files=vouched))
+
+    assert ("--vouched" in city.console.err.getvalue()) is (not vouched)
 
 
 def test_long_wait_is_announced_once(cloud):
