@@ -200,7 +200,13 @@ ApprovalFile = Annotated[
     ),
 ]
 ApprovedPlan = Annotated[
-    str, build_option("--plan", "the plan digest on the last line of `drill plan`", "`drill plan` 末行的摘要", "SHA256")
+    str,
+    build_option(
+        "--plan",
+        "the plan file that `recover` names, or the digest on the last line of `drill plan`",
+        "`recover` 给出的方案文件，或 `drill plan` 末行的摘要",
+        "FILE|SHA256",
+    ),
 ]
 ApproverName = Annotated[str, build_option("--as", "your name in the approvers file", "您在批准人文件中的名称", "NAME")]
 ApproverKey = Annotated[Path, build_option("--key", "your OpenSSH private key", "您的 OpenSSH 私钥", "FILE")]

@@ -295,10 +295,10 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "approve": CommandHelp(
         Text(
-            "Sign, as the second approver, a plan that may lose data. Your key must be in the approvers file.",
-            "作为第二人对可能丢失数据的计划签名；执行时依据批准人文件核验。",
+            "Read and sign, as the second approver, a plan that may lose data. Your key must be in the approvers file.",
+            "作为第二人阅读并签署可能丢失数据的方案；执行时依据批准人文件核验。",
         ),
-        (f"govcloud approve {_EXAMPLE} --plan SHA256 {_SIGNER} --output li.na.approval",),
+        (f"govcloud approve {_EXAMPLE} --plan 8dca77ca74d2.plan {_SIGNER} --output li.na.approval",),
     ),
     "vouch": CommandHelp(
         Text(

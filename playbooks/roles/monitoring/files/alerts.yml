@@ -430,9 +430,8 @@ groups:
           summary: "{{ $labels.instance }} cannot rejoin until its diverged commits are saved: {{ $labels.reason }}"
           summary_zh: "{{ $labels.instance }} 的分叉提交无法保存，暂不能重新加入集群：{{ $labels.reason }}"
           action: >-
-            Free space, or fix the error in `/var/lib/postgresql/diverged/.refused`. The host retries by itself. Do not run `patronictl
-            reinit`, which deletes the commits.
-          action_zh: "释放空间，或排除 `/var/lib/postgresql/diverged/.refused` 中的错误，主机会自行重试。不要执行 `patronictl reinit`，它会删除这些提交。"
+            Free space, or fix the error in `/var/lib/postgresql/diverged/.refused`. The host retries by itself.
+          action_zh: "释放空间，或排除 `/var/lib/postgresql/diverged/.refused` 中的错误，主机会自行重试。"
           runbook_url: docs/reference/alerts.md#rewindrefused
       - alert: DivergedCommitsSaved
         expr: govcloud_diverged_transactions unless on (instance) govcloud_mysql_saved_transactions
