@@ -24,6 +24,7 @@ def observe(engine, second, dr):
 
 @engines
 def test_every_site_is_listed_with_the_newest_copy_first(engine):
+    """A site whose server does not respond is listed too."""
     state = observe(engine, "stale", "newest")
 
     lines, documents = [line.en for line in list_copies(state)], build_copy_documents(state)
@@ -35,6 +36,7 @@ def test_every_site_is_listed_with_the_newest_copy_first(engine):
 
 @engines
 def test_only_a_staler_choice_has_a_cost(engine):
+    """The stale copy lacks five writes."""
     state = observe(engine, "stale", "newest")
 
     (cost,) = describe_cost("db", state, SECOND)
@@ -45,6 +47,7 @@ def test_only_a_staler_choice_has_a_cost(engine):
 
 @engines
 def test_either_of_two_diverged_copies_has_a_cost(engine):
+    """Each has writes that the other lacks."""
     state = observe(engine, "diverged", "newest")
 
     assert f" {12 * engine.per_write:,} " in next(describe_cost("db", state, DR)).en
@@ -52,6 +55,7 @@ def test_either_of_two_diverged_copies_has_a_cost(engine):
 
 
 def test_databases_whose_newest_copies_are_at_different_sites_get_a_plan_each(monkeypatch):
+    """The plans run one after the other."""
     monkeypatch.setattr(
         "dr_drills.drills.recovery._plan_request",
         lambda _, states, names, request: SimpleNamespace(names=names, to=request.case.to, needs_second_person=False),
@@ -67,6 +71,7 @@ def test_databases_whose_newest_copies_are_at_different_sites_get_a_plan_each(mo
 
 @pytest.mark.parametrize(("to", "expected"), [("", Tristate.NO), (SECOND, Tristate.YES)])
 def test_dr_ahead_compares_the_dr_replica_with_the_chosen_copy(monkeypatch, to, expected):
+    """By default the DR replica is the chosen one."""
     monkeypatch.setattr("dr_drills.drills.recovery._plan_request", build_plan)
     monkeypatch.setattr("dr_drills.drills.recovery._estimate_data_loss", lambda *_: None)
     monkeypatch.setattr("dr_drills.drills.recovery._list_approvers", lambda _: ())

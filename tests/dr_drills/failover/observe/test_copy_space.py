@@ -46,10 +46,12 @@ def list_outages(engine):
 
 
 def test_there_is_a_plan_while_an_intact_copy_is_reachable(engine):
+    """It does not matter whether hosts or whole sites are lost."""
     assert [case for case, _, made in list_outages(engine) if not (made and made.kind in PROMOTIONS)][:3] == []
 
 
 def test_no_plan_prefers_a_staler_copy(engine):
+    """Each of the three sites is the right choice in some case."""
     chosen = [
         (case, made.case.to)
         for case, _, made, _ in observe_all(engine)
@@ -65,6 +67,7 @@ def test_no_plan_prefers_a_staler_copy(engine):
 
 
 def test_no_election_prefers_a_staler_copy(engine):
+    """The hosts' own rules decide here, before any plan."""
     elections = [(case, site) for case, _, _, elected in observe_all(engine) for site in elected if case.intact]
 
     assert elections
@@ -74,6 +77,7 @@ def test_no_election_prefers_a_staler_copy(engine):
 
 
 def test_nothing_is_promoted_beside_a_primary(engine):
+    """A newer copy that is stuck then saves its writes when it rejoins."""
     served = [(case, made) for case, _, made, _ in observe_all(engine) if case.primary]
 
     assert served
@@ -81,6 +85,7 @@ def test_nothing_is_promoted_beside_a_primary(engine):
 
 
 def test_plan_that_may_lose_writes_needs_an_approval_and_stops_the_other_candidates(engine):
+    """PostgreSQL's DR replica is no candidate, because only a plan promotes it."""
     for case, _, made in list_outages(engine):
         stopped = {step.target for step in made.steps if step.rule.action is StepAction.PROVE_OFF}
         assert made.needs_second_person, case
@@ -111,6 +116,7 @@ def test_stated_loss_covers_the_true_loss_of_every_choice(engine):
 
 
 def test_operator_can_choose_any_intact_copy(engine):
+    """The plan ends with exactly one primary, at the chosen site."""
     choices = {(id(state), to): (case, state, to) for case, state, _ in list_outages(engine) for to in case.intact}
 
     for case, before, to in choices.values():

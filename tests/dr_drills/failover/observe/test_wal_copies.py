@@ -30,6 +30,7 @@ def standby(timeline, end, committed_s, **changes):
     ids=["only-a-checkpoint", "a-commit", "not-yet-replayed"],
 )
 def test_dr_replica_is_newer_only_if_it_may_have_another_commit(remote, is_newer):
+    """It has more WAL than the standby in every case."""
     database = find_databases(city.everyone())["citizen-db"]
 
     copies = describe_wal_copies(database, {city.STANDBY: standby(1, 500, 1), city.REMOTE: remote}, None)
@@ -42,4 +43,5 @@ def test_dr_replica_is_newer_only_if_it_may_have_another_commit(remote, is_newer
 
 @pytest.mark.parametrize(("forks", "expected"), [({1: 400}, 100), ({1: 700}, 0), ({}, None)])
 def test_surplus_across_timelines_needs_the_fork(forks, expected):
+    """Positions on different timelines cannot be compared without it."""
     assert measure_surplus(standby(1, 500, 1), standby(2, 900, 2), forks) == expected
