@@ -9,6 +9,9 @@ from typing import Any
 
 from govcloud.text import Text
 
+SAVED_WRITE_RULES = frozenset({"S47", "S97"})
+"""The health rules that warn of saved writes until somebody has reviewed them."""
+
 
 class Verdict(StrEnum):
     PASS = "pass"  # noqa: S105 - not a password

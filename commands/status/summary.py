@@ -29,8 +29,6 @@ APPLICATION_LABELS = {
 }
 """The keys of both tables are in the order in which their rows are shown."""
 
-SAVED_WRITES_RULES = frozenset({"S47", "S97"})
-
 
 class StatusProblem(NamedTuple):
     """One line of the list of problems. `verdict` is a key of HEALTH_LABELS, and `places` are hosts or sites."""
@@ -89,7 +87,7 @@ def sort_applications(status: CloudStatus) -> list[EvaluatedApplication]:
 def _describe_healthy_cloud(status: CloudStatus, warnings: tuple[StatusProblem, ...]) -> Text:
     total, protected = len(status.applications), sum(one.view.protection.is_pass for one in status.applications)
     share = Text(f"protected applications: {protected:,} of {total:,}", f"{total:,} 个应用中 {protected:,} 个已保护")
-    count = sum(warning.rule not in SAVED_WRITES_RULES for warning in warnings)
+    count = len(warnings) - _count_saved_writes(warnings)
     return join_texts(
         NOTHING if warnings else Text("all checks pass", "所有检查均通过"),
         _describe_saved_writes(warnings),
@@ -98,9 +96,14 @@ def _describe_healthy_cloud(status: CloudStatus, warnings: tuple[StatusProblem, 
     )
 
 
+def _count_saved_writes(problems: tuple[StatusProblem, ...]) -> int:
+    from health.verdicts import SAVED_WRITE_RULES
+
+    return sum(problem.rule in SAVED_WRITE_RULES for problem in problems)
+
+
 def _describe_saved_writes(problems: tuple[StatusProblem, ...]) -> Text:
-    has_saved = any(problem.rule in SAVED_WRITES_RULES for problem in problems)
-    return Text("SAVED WRITES AWAIT REVIEW", "有已保存的写入待核对") if has_saved else NOTHING
+    return Text("SAVED WRITES AWAIT REVIEW", "有已保存的写入待核对") if _count_saved_writes(problems) else NOTHING
 
 
 def _describe_failure(status: CloudStatus, lost: tuple[str, ...], problems: tuple[StatusProblem, ...]) -> Text:

@@ -6,9 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from health.status.report import HealthReport
-from health.verdicts import CheckResult
-
-SAVED_WRITE_RULES = frozenset({"S47", "S97"})
+from health.verdicts import SAVED_WRITE_RULES, CheckResult
 
 
 class SavedWrites(NamedTuple):
