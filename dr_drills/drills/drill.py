@@ -90,7 +90,7 @@ def start_run(
     scope = build_scope_facts(planned, options.excluded_applications)
     require_injectable_faults(planned)
     require_executable_plan(planned, options.plan)
-    approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
+    check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
     require_open_window(options.window)
     connection, name = planned.connection, planned.resolved.scenario.scenario
     is_recovery, is_production = (
@@ -99,8 +99,10 @@ def start_run(
     )
     if is_production:  # A lab of the same name says nothing about the power state of this cloud's servers.
         connection.lab = None
-    connection.attestations = verify_attestations(connection, options.attestation_files)
     with hold_drill_lock(connection.state_directory, f"govcloud drill run {name}", note) as folder:
+        # Taking the lock downloads the shared state, in which a deployment may have removed a signer.
+        approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
+        connection.attestations = verify_attestations(connection, options.attestation_files)
         require_no_open_run(folder, for_recovery=is_recovery)
         ends_at = None if is_recovery else require_permitted(planned, production=is_production).ends_at
         run, facts = generate_run_name(name), planned.build_facts() | scope
