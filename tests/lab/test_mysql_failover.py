@@ -38,7 +38,9 @@ ROWS, COUNT_ROWS = 1000, "SELECT COUNT(*) FROM filings"
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApplicationCity]:
     """A new lab, or the running one whose topology GOVCLOUD_TEST_TOPOLOGY names."""
     if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
-        yield ApplicationCity(Path(topology).absolute(), os.environ, tmp_path_factory.mktemp("mysql"))
+        yield ApplicationCity(
+            Path(topology).absolute(), {**os.environ, "LOGNAME": "wang.fang"}, tmp_path_factory.mktemp("mysql")
+        )
         return
     document, folder = yaml.safe_load(TOPOLOGY.read_text(encoding="utf-8")), tmp_path_factory.mktemp("mysql")
     document["services"] = {name: document["services"][name] for name in ("content", "entrance", "packages")}
