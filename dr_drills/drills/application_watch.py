@@ -21,7 +21,7 @@ from dr_drills.time_source import TimeSource
 from dr_drills.workloads.application_measure import RunTimes, count_application_losses, measure_application_outage
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from dr_drills.workloads.transaction_clients import TransactionClient
-from dr_drills.workloads.waiting import POLL_INTERVAL_S, find_healthy_since, find_last_acknowledged_time
+from dr_drills.workloads.waiting import POLL_INTERVAL_S, find_healthy_streak, find_last_acknowledged_time
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.text import Text, abbreviate_names, make_printable
 
@@ -290,10 +290,7 @@ class ApplicationWatch:
     def _find_streak(self, client: TransactionClient) -> tuple[float, float] | None:
         """Return the times of the first and last success since a client's last failure; None if it is failing now."""
         attempts, pause_s = self._list_attempts(client), self._workload.compute_max_pause_s(client)
-        began_s = find_healthy_since(attempts, self._clock.monotonic(), pause_s)
-        if began_s is None:
-            return None
-        return min(one.ended_s for one in attempts if one.began_s >= began_s), attempts[-1].ended_s
+        return find_healthy_streak(attempts, self._clock.monotonic(), pause_s)
 
     def _has_lost_all_instances(self, client: TransactionClient) -> bool:
         """Return whether all of an application's servers are at sites that the drill has taken down."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import Any, Protocol
 
 from dr_drills.workloads.attempts import Attempt
@@ -35,14 +36,15 @@ def list_cut_off_clients(clients: RunningClients, now: float) -> tuple[str, ...]
     return tuple(name for name, end in ends.items() if end is None or now - end > CUT_OFF_AFTER_S)
 
 
-def find_healthy_since(attempts: Sequence[Attempt], now: float, cut_off_s: float = CUT_OFF_AFTER_S) -> float | None:
-    """Return when the client's current streak of acknowledged attempts began; None if it is failing now."""
-    began: float | None = None
-    for attempt in reversed(attempts):
-        if attempt.outcome != ACKNOWLEDGED or (began is None and now - attempt.ended_s > cut_off_s):
-            break
-        began = attempt.began_s
-    return began
+def find_healthy_streak(
+    attempts: Sequence[Attempt], now: float, cut_off_s: float = CUT_OFF_AFTER_S
+) -> tuple[float, float] | None:
+    """Return when the first and the last success since a client's last failure ended; None if it is failing now.
+
+    The report takes these two times for how long the service stayed up, so a wait must not end on earlier ones.
+    """
+    streak = list(takewhile(lambda attempt: attempt.outcome == ACKNOWLEDGED, reversed(attempts)))
+    return (streak[-1].ended_s, streak[0].ended_s) if streak and now - streak[0].ended_s <= cut_off_s else None
 
 
 @dataclass(frozen=True)
@@ -78,5 +80,8 @@ class ClientWaiter:
 
     def _are_all_healthy(self, hold_s: float, since: float) -> bool:
         now = self.seconds()
-        begins = [find_healthy_since(self.clients.attempts(name), now) for name in self.clients.rates()]
-        return bool(begins) and all(begin is not None and now - max(begin, since) >= hold_s for begin in begins)
+        streaks = [find_healthy_streak(self.clients.attempts(name), now) for name in self.clients.rates()]
+        if not streaks or None in streaks:
+            return False
+        firsts, lasts = zip(*filter(None, streaks), strict=True)
+        return bool(min(lasts) - max(firsts) >= hold_s and now - since >= hold_s)

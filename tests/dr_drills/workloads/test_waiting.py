@@ -55,6 +55,20 @@ def test_hold_restarts_after_interruption() -> None:
     assert 119 <= clients.now < 120
 
 
+def test_hold_counts_from_the_answer_to_a_slow_first_request() -> None:
+    """The request was sent before the wait began. The report would otherwise find the hold too short."""
+
+    class SlowClients(Clients):
+        def attempts(self, name: str) -> Sequence[Attempt]:
+            slow = Attempt("writer", "", 99.9, 100.9, AttemptOutcome.ACKNOWLEDGED, "")
+            return [slow, *(one for one in super().attempts(name) if one.began_s > 100.9)] if self.now > 100.9 else []
+
+    clients = SlowClients()
+
+    assert clients.waiter().wait_until_healthy(10, 60)
+    assert clients.attempts("writer")[-1].ended_s - 100.9 >= 10
+
+
 @pytest.mark.slow
 def test_hold_without_service_ends_at_limit() -> None:
     """The wait is bounded even if the service never returns."""
