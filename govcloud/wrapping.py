@@ -27,7 +27,7 @@ def measure_width(text: str) -> int:
 
 
 def wrap_text(text: str, width: int) -> str:
-    """Return a text whose lines take at most `width` columns. Lines that already fit are unchanged."""
+    """Return a text whose lines take at most `width` columns, unless they hold a single word that is longer."""
     return "\n".join(part for line in text.split("\n") for part in _wrap_line(line, width))
 
 
@@ -54,11 +54,7 @@ def _wrap_prose(text: str, lead: str, indent: str, width: int) -> Iterator[str]:
         if line not in {lead, indent}:
             yield line
             line = indent
-        for character in word.lstrip():
-            if measure_width(line + character) > width:
-                yield line
-                line = indent
-            line += character
+        line += word.lstrip()  # A word that is too long is a path or an address, which must stay whole to be copied.
     yield line
 
 

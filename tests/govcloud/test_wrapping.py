@@ -17,7 +17,7 @@ def measure(text):
     return max(map(cell_len, text.splitlines()))
 
 
-@pytest.mark.parametrize("line", ["  one word after another, " * 9, "主库位于 east，（无法连接）。" * 9, "x" * 150])
+@pytest.mark.parametrize("line", ["  one word after another, " * 9, "主库位于 east，（无法连接）。" * 9])
 def test_wrapped_prose_fits_and_keeps_every_character(line):
     """A Chinese character takes two columns, and no line starts with closing punctuation."""
     wrapped = wrap_text(line, 40)
@@ -25,6 +25,17 @@ def test_wrapped_prose_fits_and_keeps_every_character(line):
     assert measure(wrapped) <= 40 < measure(line)
     assert "".join(wrapped.split()) == "".join(line.split())
     assert not any(one.strip().startswith(("，", "。", "）")) for one in wrapped.splitlines())
+
+
+def test_path_that_is_longer_than_a_line_stays_whole():
+    """It gets a line of its own, from which it can be copied."""
+    path = "/long" * 12
+
+    assert [line.strip() for line in wrap_text(f"report: {path} is ready", 40).splitlines()] == [
+        "report:",
+        path,
+        "is ready",
+    ]
 
 
 @pytest.mark.parametrize("lead", ["    ", "  -> the host does not answer; to start it, run: ", "主机无应答，请执行："])

@@ -79,7 +79,9 @@ def list_printed_commands(result: CommandResult, name: str) -> list[str]:
 
 
 def list_wide_lines(*results: CommandResult) -> list[str]:
-    return [line for result in results for line in f"{result.out}\n{result.err}".splitlines() if cell_len(line) > 100]
+    """A line that holds only a path is left out, because breaking it would keep it from being copied."""
+    lines = (line for result in results for line in f"{result.out}\n{result.err}".splitlines())
+    return [line for line in lines if cell_len(line) > 100 and " " in line.strip()]
 
 
 @dataclass(frozen=True)
