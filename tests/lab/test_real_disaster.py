@@ -236,7 +236,7 @@ def test_city_loss_is_recovered_from_the_runbook_and_reported_truthfully(disaste
     disaster.fail_over()
     disaster.fail_back()
 
-    failover, failback = disaster.read_reports()
+    *_, failover, failback = disaster.read_reports()  # a running lab may have had earlier incidents
     assert (failback["incident"]["id"], failback["incident"]["state"]) == (failover["incident"]["id"], "complete")
     assert failover["incident"]["loss"]["transactions"] is None
     check_bounds(disaster, failover)
