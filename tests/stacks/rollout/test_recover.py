@@ -161,6 +161,8 @@ def test_recovered_cloud_has_nothing_to_change(city: DeployedCloud) -> None:
     assert city.changes() == changed
     assert {path.name for path in get_state_directory("smallcity", os.environ).folder.iterdir()} == {
         "states",
+        "topology",
+        "topology.json",
         "records",
         "salt",
         "lock",
