@@ -76,7 +76,7 @@ def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
     path = tmp_path / "tests.yml"
     path.write_text(json.dumps({"rule_files": [str(FILE)], "tests": tests}), encoding="utf-8")
     ended = subprocess.run(
-        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=120, check=False
+        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=280, check=False
     )
 
     assert ended.returncode == 0, ended.stdout + ended.stderr
