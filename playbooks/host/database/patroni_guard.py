@@ -46,7 +46,7 @@ class LeaderGuard:
         """Send an etcd request. A write to a key that decides who leads is sent as a guarded transaction."""
         transaction = {"/kv/txn": fields, "/kv/put": {"compare": [], "success": [{"request_put": fields}]}}.get(method)
         key = transaction and get_written_key(transaction, self._prefix)
-        if not transaction or key not in {"leader", "sync", "promotion", "history"}:
+        if not transaction or key not in {"leader", "sync", "promotion", "history", "status"}:
             return self._call_rpc(method, fields, retry)
         guarded, refusal = self._read_candidate().guard_transaction(transaction)
         response = self._call_rpc("/kv/txn", guarded, retry)

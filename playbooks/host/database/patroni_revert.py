@@ -88,9 +88,14 @@ class RevertWatch:
         if postgresql.is_starting():
             return process()
         candidate = self._read_candidate()  # The position is read later, so it is never older than the record.
-        if postgresql.is_primary() or postgresql.role == PostgresqlRole.PROMOTED:
-            self.reason = self._compare_with_record(candidate, postgresql.last_operation())
+        if postgresql.is_primary():
+            # Only a record that this node wrote as the primary can stop it. One from during its promotion may include
+            # an incomplete WAL record, and one by an earlier version of the guard may come from its predecessor.
+            is_own_record = ENDED_BEFORE in candidate.parse_key("status")
+            self.reason = self._compare_with_record(candidate, postgresql.last_operation()) if is_own_record else ""
             self._ended_before = postgresql.query(PRIMARY_TRANSACTIONS)[0][0]
+        elif postgresql.role == PostgresqlRole.PROMOTED:
+            self.reason = ""
         else:
             position = self._observe_standby(candidate)
             self.reason = self._compare_with_record(candidate, position) or self._compare_peers(candidate, position)

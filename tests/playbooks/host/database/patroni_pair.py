@@ -84,6 +84,10 @@ class PatroniProcess:
         request = {"key": encode(f"/service/{self._scope}/{name}"), "value": encode(json.dumps(value))}
         httpx.post(f"{self._etcd}/kv/put", json=request).raise_for_status()
 
+    def delete_key(self, name):
+        key = encode(f"/service/{self._scope}/{name}")
+        httpx.post(f"{self._etcd}/kv/deleterange", json={"key": key}).raise_for_status()
+
     def list_copies(self):
         return list(self.root.glob("diverged/timeline-*"))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import signal
 import subprocess
 import time
 
@@ -235,6 +236,32 @@ def test_failover_under_load_leaves_no_copy(pair) -> None:
 
     assert_rows_are_live(b, a)
     assert "running pg_rewind" in (a.root / "log").read_text()
+
+
+def test_former_primary_cannot_make_its_successor_look_reverted(pair) -> None:
+    """After a handover its lease is still valid, so it resumes its cycle and publishes the end of its own WAL."""
+    a, b = pair
+    insert_rows(a)
+    psutil.Process(a.server.query("SELECT pid FROM pg_stat_replication")).suspend()
+    a.server.query("SELECT pg_switch_wal()", "CHECKPOINT")
+    a.signal_server(signal.SIGSTOP)
+    time.sleep(3)  # Patroni's next cycle reads etcd and then waits for PostgreSQL.
+    b.write_key("failover", {"leader": "a", "member": "b"})
+    b.delete_key("leader")
+    b.wait_for(lambda: b.holds("timeline_id = 2 FROM pg_control_checkpoint()"))
+    started = b.server.query("SELECT pg_postmaster_start_time()")
+
+    a.signal_server(signal.SIGCONT)
+
+    a.wait_for(lambda: a.holds("pg_is_in_recovery()"))
+    assert b.holds("pg_postmaster_start_time()") == started
+    assert_rows_are_live(b, a)
+
+    # During an upgrade, the former primary may still run a guard that lets this write through.
+    for _ in range(3):
+        b.write_key("status", {"optime": 1 << 40})
+        b.wait_for(lambda: ENDED_BEFORE in b.read_key("status") or not b.holds(IS_PRIMARY))
+    assert b.holds("pg_postmaster_start_time()") == started
 
 
 @pytest.mark.extended
