@@ -20,12 +20,12 @@ KINDS = {"site-network-loss": True, "site-network-loss-fast": True, "switchover-
 """The scenarios, and whether each has to be told which site."""
 
 
-def outages(hall: DeployedCity, scenario: str, *, sited: bool) -> tuple[list[float], int]:
+def outages(demo_city: DeployedCity, scenario: str, *, sited: bool) -> tuple[list[float], int]:
     """Return the seconds of each rehearsal, the site that suffers in turn, and how many acknowledged rows were lost."""
     seconds, lost = [], 0
     for site in islice(cycle(SITES), TIMES):
         words = ("--site", site) if sited else ()
-        ended = hall.govcloud.start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
+        ended = demo_city.govcloud.start("drill", "run", demo_city.path, scenario, *words, "--json").wait(600.0)
         document: dict[str, Any] = json.loads(ended.out)
         assert document["verdict"] == "pass", ended.text
         seconds.append(float(document["whole"]["seconds"]))
@@ -33,9 +33,9 @@ def outages(hall: DeployedCity, scenario: str, *, sited: bool) -> tuple[list[flo
     return seconds, lost
 
 
-def test_outage_of_each_method_is_compared_with_the_lease(hall: DeployedCity) -> None:
+def test_outage_of_each_method_is_compared_with_the_lease(demo_city: DeployedCity) -> None:
     """Lease expiry is the baseline, because it needs no intervention. No row is lost."""
-    found = {scenario: outages(hall, scenario, sited=sited) for scenario, sited in KINDS.items()}
+    found = {scenario: outages(demo_city, scenario, sited=sited) for scenario, sited in KINDS.items()}
 
     floor = median(found["site-network-loss"][0])
     for scenario, (seconds, lost) in found.items():

@@ -18,7 +18,7 @@ from commands.lab.options import OffOrOn, ShellCommand
 from commands.registration import command, create_app, run_cli
 from commands.topology_search import find_topologies
 from govcloud.console import Console
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.editing.init import write_template
 
 Run = Callable[[str], Any]

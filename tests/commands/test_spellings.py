@@ -16,7 +16,7 @@ from typer.main import get_command
 import cli
 from commands.help.sections import SECTIONS
 from commands.registration import run_cli
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 APP: Any = get_command(cli.app)
 GROUPS = {"govcloud": APP} | {f"govcloud {name}": one for name, one in APP.commands.items() if hasattr(one, "commands")}

@@ -10,7 +10,7 @@ import yaml
 from health.kinds.monitoring import TEST_ALERT_ANNOTATIONS
 from health.status.report import RULES
 from tests.docs.drills import table
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 PAGE_PATH = "docs/reference/alerts.md"
 RULES_PATH = "playbooks/roles/monitoring/files/alerts.yml"

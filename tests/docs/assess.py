@@ -9,7 +9,7 @@ from typing import NamedTuple
 from dr_drills.drills.forecast import DETECT_PREDICTED_S
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from tests.docs.drills import table
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.assess.grading import GradedOutcome
 from topology.assess.outage_phases import list_plan_phases
 from topology.assess.search import FailureSearch

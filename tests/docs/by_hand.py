@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -13,7 +13,7 @@ from dr_drills.evidence.phases import PHASES
 from govcloud.text import Text
 from tests.docs import by_hand
 from tests.docs.plans import list_transitions, render_diagram
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.model.values import duration
 from topology.planning.plan import RULES_BY_PLAN_KIND
 from topology.planning.recovery import DIAGNOSIS_RULES, DiagnosisRule

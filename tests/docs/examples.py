@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from tests.docs.drills import table
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.assess.assessment import assess_cloud
 from topology.assess.document import serialize_assessment
 from topology.load import load_cloud

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from typing import TYPE_CHECKING
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tests.docs.alerts import PAGE_PATH, load_alerts, render_page
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 ALERTS = load_alerts()
 CHINESE = re.compile(r"[\u4e00-\u9fff]")

@@ -17,7 +17,7 @@ from urllib.parse import parse_qs
 import pytest
 import yaml
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from tests.topology.language.test_revision import GIT_IDENTITY, git
 from tests.topology.town import write_town
 

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 
 import failures
-from tests.house.sources import ROOT, Source, modules
+from tests.repository.sources import ROOT, Source, modules
 
 TABLE_ROW = re.compile(r"^\| `([a-z0-9-]+)` \| ([\d, ]+) \|", re.MULTILINE)
 

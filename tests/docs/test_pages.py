@@ -12,7 +12,7 @@ from typer.main import get_command
 import cli
 import failures
 from tests.docs.pages import examples, pages, real_helps, shown_help
-from tests.house.sources import ROOT, modules
+from tests.repository.sources import ROOT, modules
 
 if TYPE_CHECKING:
     from pathlib import Path

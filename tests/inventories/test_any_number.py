@@ -16,7 +16,7 @@ from govcloud.errors import GovcloudError
 from inventories.derive import Inventory, derive_inventory
 from inventories.hosts import HostRegistry, build_host_registry
 from stacks.shard_inputs import department_inputs
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from tests.topology.assess.random_clouds import random_city
 from topology.addressing.ledger import load_address_plan
 from topology.derived.service_kind import list_ingress_rules
@@ -109,7 +109,7 @@ def test_validate_rejects_everything_that_the_inventory_rejects(
     tmp_path: Path, services: dict[str, Any], error_code: str
 ) -> None:
     """There is one topology for each error, because the random ones may miss some."""
-    data = yaml.safe_load((ROOT / "tests/lab/serve/stage.yaml").read_text("utf-8").replace("away", "far-south"))
+    data = yaml.safe_load((ROOT / "tests/lab/serve/small_city.yaml").read_text("utf-8").replace("away", "far-south"))
     data["services"] |= services
     next(iter(data["zones"].values()))["subnet_prefix"] = 28
     data["departments"]["port"] = data["departments"]["town-hall"] | {"sites": ["north"]}
@@ -145,6 +145,6 @@ def test_monitoring_reaches_all_its_targets_and_is_opt_in() -> None:
             assert "service:watch" in sources, target
     assert 9187 in open_ports["records"]
 
-    _, inventory, open_ports = build_inventory(ROOT / "tests/lab/serve/stage.yaml")
+    _, inventory, open_ports = build_inventory(ROOT / "tests/lab/serve/small_city.yaml")
     assert 9187 not in open_ports["records"]
     assert not {"runs_monitoring", "runs_telemetry"} & set(inventory.groups)

@@ -258,5 +258,5 @@ def open_application_city(source: Path = TOPOLOGY, lab_options: Sequence[str] = 
         if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
             yield ApplicationCity(Path(topology).absolute(), {**os.environ, "LOGNAME": "wang.fang"}, Path(name))
             return
-        with deployed(DeployedCity(Path(name), source), lab_options=lab_options) as hall:
-            yield ApplicationCity(hall.path, hall.govcloud.environ, Path(name))
+        with deployed(DeployedCity(Path(name), source), lab_options=lab_options) as city:
+            yield ApplicationCity(city.path, city.govcloud.environ, Path(name))

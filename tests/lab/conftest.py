@@ -14,13 +14,13 @@ import yaml
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
-from tests.lab.serve.deployed_city import STAGE, THIRD_PARTY_FOLDER, DeployedCity, deployed, require_lab
+from tests.lab.serve.deployed_city import SMALL_CITY, THIRD_PARTY_FOLDER, DeployedCity, deployed, require_lab
 from tests.soak.city import LabCity, open_city
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
-STAGE_VARIABLE = "GOVCLOUD_TEST_STAGE"
-SHARED_LABS = ("stage", "hall", "soak_city", "testcity")
+SMALL_CITY_VARIABLE = "GOVCLOUD_TEST_SMALL_CITY"
+SHARED_LABS = ("small_city", "demo_city", "soak_city", "testcity")
 """The fixtures whose lab serves several modules, in the order in which their tests run."""
 RUNNING_LABS = pytest.StashKey[dict[str, ExitStack]]()
 APPLICATION_OWNER = """\
@@ -73,10 +73,10 @@ def testcity(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Conf
 
 
 @pytest.fixture(scope="session")
-def hall(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
-    """A deployed city that, unlike `stage`, has DNS and the demo application at all three sites."""
-    with register_lab(pytestconfig, "hall") as lifetime:
-        yield lifetime.enter_context(deployed(DeployedCity(tmp_path_factory.mktemp("hall"))))
+def demo_city(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
+    """A deployed city that, unlike `small_city`, has DNS and the demo application at all three sites."""
+    with register_lab(pytestconfig, "demo_city") as lifetime:
+        yield lifetime.enter_context(deployed(DeployedCity(tmp_path_factory.mktemp("demo_city"))))
 
 
 @pytest.fixture(scope="session")
@@ -88,16 +88,16 @@ def soak_city(pytestconfig: pytest.Config) -> Iterator[LabCity]:
 
 
 @pytest.fixture(scope="session")
-def stage(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
+def small_city(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[DeployedCity]:
     """The small deployed city that the quick tests share. They run in random order, so each must leave it healthy.
 
-    If GOVCLOUD_TEST_STAGE names the folder of a city that is already deployed, that city is used and left running.
+    If GOVCLOUD_TEST_SMALL_CITY names the folder of a city that is already deployed, that city is used and left running.
     """
-    if folder := os.environ.get(STAGE_VARIABLE):
-        yield DeployedCity(Path(folder), STAGE)
+    if folder := os.environ.get(SMALL_CITY_VARIABLE):
+        yield DeployedCity(Path(folder), SMALL_CITY)
         return
-    with register_lab(pytestconfig, "stage") as lifetime:
-        city = DeployedCity(tmp_path_factory.mktemp("stage"), STAGE)
+    with register_lab(pytestconfig, "small_city") as lifetime:
+        city = DeployedCity(tmp_path_factory.mktemp("small_city"), SMALL_CITY)
         yield lifetime.enter_context(deployed(city, add_third_party_application))
 
 

@@ -52,10 +52,10 @@ class Cost:
 def test_600_resources_take_hardly_longer_than_a_bare_client(testcity: TestCity, tmp_path: Path) -> None:
     """The median wall time is at most 1.3 times that of the standard library's HTTP client."""
     site = active_sites(testcity.cloud)[0]
-    yard = SingleSiteDeployment(tmp_path, testcity.clouds_yaml, testcity.cloud, site)
+    single_site = SingleSiteDeployment(tmp_path, testcity.clouds_yaml, testcity.cloud, site)
     departments = {f"b-{number:02}": town.department("idle") for number in range(DEPARTMENTS)}
     content = town.topology("benchtown", testcity.cloud, (site,), departments)
-    count = yard.plan(content)["sites"][site]["create"]
+    count = single_site.plan(content)["sites"][site]["create"]
     assert count >= LEAST
     ours: list[Cost] = []
     bare: list[Cost] = []
@@ -63,13 +63,13 @@ def test_600_resources_take_hardly_longer_than_a_bare_client(testcity: TestCity,
         if number >= ROUNDS and _ratio(ours, bare) <= LIMIT:
             break
         recording = tmp_path / f"calls-{number}.json"
-        ours.append(_deployed(yard, recording))
+        ours.append(_deployed(single_site, recording))
         calls = len(json.loads(recording.read_text(encoding="utf-8")))
-        _again(yard)
-        yard.destroy()
-        bare.append(_replayed(yard, recording))
+        _again(single_site)
+        single_site.destroy()
+        bare.append(_replayed(single_site, recording))
         print(f"\n{count} resources, {calls} calls: govcloud {ours[-1]}, bare client {bare[-1]}")
-        assert not any(yard.census().values())
+        assert not any(single_site.census().values())
 
     wall, cpu = _ratio(ours, bare), median(c.cpu for c in ours) / median(c.cpu for c in bare)
     print(f"median of {len(ours)}: wall ratio {wall:.2f}, CPU ratio {cpu:.1f}; gate: wall ratio <= {LIMIT}")
@@ -80,25 +80,25 @@ def _ratio(ours: list[Cost], bare: list[Cost]) -> float:
     return median(cost.wall for cost in ours) / median(cost.wall for cost in bare)
 
 
-def _deployed(yard: SingleSiteDeployment, recording: Path) -> Cost:
+def _deployed(single_site: SingleSiteDeployment, recording: Path) -> Cost:
     govcloud = Govcloud(
-        yard.govcloud.home,
-        Path(yard.govcloud.environ["OS_CLIENT_CONFIG_FILE"]),
+        single_site.govcloud.home,
+        Path(single_site.govcloud.environ["OS_CLIENT_CONFIG_FILE"]),
         PYTHONPATH=str(RECORDER),
         GOVCLOUD_TEST_RECORD=str(recording),
     )
-    ended = govcloud.run("deploy", yard.path, "--site", yard.site, "--yes")
+    ended = govcloud.run("deploy", single_site.path, "--site", single_site.site, "--yes")
     return Cost(round(ended.seconds, 2), round(ended.cpu, 2))
 
 
-def _again(yard: SingleSiteDeployment) -> None:
+def _again(single_site: SingleSiteDeployment) -> None:
     """Deploy once more: nothing has changed."""
-    ended = yard.govcloud.run("deploy", yard.path, "--site", yard.site, "--yes", "--json")
+    ended = single_site.govcloud.run("deploy", single_site.path, "--site", single_site.site, "--yes", "--json")
     assert ended.document["stacks"] == []
     print(f"\nnothing changed, {DEPARTMENTS + 1} shards: {ended.seconds:.2f} s wall, {ended.cpu:.2f} s CPU")
 
 
-def _replayed(yard: SingleSiteDeployment, recording: Path) -> Cost:
+def _replayed(single_site: SingleSiteDeployment, recording: Path) -> Cost:
     """Make the recorded calls with the bare client, then remove what they made."""
     made = recording.with_suffix(".made.json")
     words = [sys.executable, "-m", "tests.bench.bare_client", str(recording), str(PARALLEL), str(made)]
@@ -108,7 +108,7 @@ def _replayed(yard: SingleSiteDeployment, recording: Path) -> Cost:
     try:
         assert done.returncode == 0, done.stdout + done.stderr
     finally:
-        _remove(yard.connection, json.loads(made.read_text(encoding="utf-8")))
+        _remove(single_site.connection, json.loads(made.read_text(encoding="utf-8")))
     cpu = after.children_user + after.children_system - before.children_user - before.children_system
     return Cost(round(wall, 2), round(cpu, 2))
 

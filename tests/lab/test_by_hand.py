@@ -47,7 +47,7 @@ WELL_S = 90.0
 class Reader:
     """Types what the page says, with the names of this city; `a` leads now, `b` is the other site of the city."""
 
-    hall: DeployedCity
+    demo_city: DeployedCity
     a: str
     b: str
 
@@ -62,7 +62,7 @@ class Reader:
         script = begun({"a": self.a, "b": self.b, "dr": "away"}) + script
         shell = subprocess.Popen(
             ["bash", "-c", script],
-            cwd=self.hall.folder,
+            cwd=self.demo_city.folder,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -81,42 +81,44 @@ class Reader:
     def power(self, what: str, *sites: str) -> None:
         """Take sites their power, or give it back and wait until their hosts let somebody in."""
         for site in sites:
-            self.hall.govcloud.run("lab", "power", what, self.hall.path, "--site", site)
+            self.demo_city.govcloud.run("lab", "power", what, self.demo_city.path, "--site", site)
         if what == "on":  # Nova leaves the servers shut off.
-            self.hall.govcloud.run("lab", "up", self.hall.path)
+            self.demo_city.govcloud.run("lab", "up", self.demo_city.path)
         until = time.monotonic() + TRIES_S
         while what == "on" and "NO" in self.run(f"./on '{'|'.join(sites)}' .+ true || echo NO"):
             assert time.monotonic() < until
 
 
-def begin(hall: DeployedCity) -> Reader:
+def begin(demo_city: DeployedCity) -> Reader:
     """Write the folder while the tool is there, and see who leads."""
-    if not (hall.folder / FOLDER).exists():
-        hall.govcloud.run("inventory", hall.path, "--out", hall.folder / FOLDER)
-    servers = {place.site: place for place in hall.fleet.running(Component.PATRONI) if place.active}
-    leads = next(site for site, place in servers.items() if read_patroni(hall.web, place.address).role == "primary")
-    return Reader(hall, leads, next(site for site in servers if site != leads))
+    if not (demo_city.folder / FOLDER).exists():
+        demo_city.govcloud.run("inventory", demo_city.path, "--out", demo_city.folder / FOLDER)
+    servers = {place.site: place for place in demo_city.fleet.running(Component.PATRONI) if place.active}
+    leads = next(
+        site for site, place in servers.items() if read_patroni(demo_city.web, place.address).role == "primary"
+    )
+    return Reader(demo_city, leads, next(site for site in servers if site != leads))
 
 
 @pytest.fixture
-def reader(hall: DeployedCity) -> Iterator[Reader]:
+def reader(demo_city: DeployedCity) -> Iterator[Reader]:
     """A reader of the page; when he is done, all is well and nobody is shut out."""
-    yield begin(hall)
-    end(hall)
+    yield begin(demo_city)
+    end(demo_city)
 
 
-def end(hall: DeployedCity) -> None:
+def end(demo_city: DeployedCity) -> None:
     """Wait until all is well again; no rule of a fence is left."""
     until = time.monotonic() + WELL_S
-    while (told := hall.govcloud.run("status", hall.path, "--json", expect=None)).code:
+    while (told := demo_city.govcloud.run("status", demo_city.path, "--json", expect=None)).code:
         assert time.monotonic() < until, told.text
-    assert [line for line in snapshot_lab(hall.layout) if FENCE_TABLE_PREFIX in line] == []
+    assert [line for line in snapshot_lab(demo_city.layout) if FENCE_TABLE_PREFIX in line] == []
 
 
 @contextmanager
-def citizens(hall: DeployedCity, label: str) -> Iterator[Citizen]:
+def citizens(demo_city: DeployedCity, label: str) -> Iterator[Citizen]:
     """Somebody applies all the while, is served again at the end, and finds every receipt."""
-    with Citizen(hall.fleet, hall.credentials, label) as citizen:
+    with Citizen(demo_city.fleet, demo_city.credentials, label) as citizen:
         wait_for_receipts(citizen)
         yield citizen
         wait_for_receipts(citizen)
@@ -131,9 +133,9 @@ def wait_for_receipts(citizen: Citizen, count: int = 5) -> None:
         time.sleep(0.2)
 
 
-def lost(hall: DeployedCity, citizen: Citizen) -> list[str]:
+def lost(demo_city: DeployedCity, citizen: Citizen) -> list[str]:
     """Return the receipts that nobody knows any more."""
-    return citizen.lost(hall.fleet.running(Component.APP)[0].address)
+    return citizen.lost(demo_city.fleet.running(Component.APP)[0].address)
 
 
 def test_manual_inspection_shows_the_primary_and_dns(reader: Reader) -> None:
@@ -142,33 +144,33 @@ def test_manual_inspection_shows_the_primary_and_dns(reader: Reader) -> None:
 
     assert "Sync Standby" in said
     assert "true" in said
-    assert said.count("city") >= len(reader.hall.fleet.running(Component.DNS))
+    assert said.count("city") >= len(reader.demo_city.fleet.running(Component.DNS))
 
 
 def test_manual_site_failover_loses_no_row(reader: Reader) -> None:
     """The lease expires by itself, and the fence is set and later lifted."""
-    hall = reader.hall
-    with citizens(hall, "site") as citizen:
-        hall.govcloud.run("lab", "cut", hall.path, "--site", reader.a)
+    demo_city = reader.demo_city
+    with citizens(demo_city, "site") as citizen:
+        demo_city.govcloud.run("lab", "cut", demo_city.path, "--site", reader.a)
         try:
             reader.type(SITE_LOST, 0)
             shut = reader.type(SITE_LOST, 1)
             reader.type(SITE_LOST, 2)
             wait_for_receipts(citizen)
         finally:
-            hall.govcloud.run("lab", "heal", hall.path)
+            demo_city.govcloud.run("lab", "heal", demo_city.path)
             reader.type(SITE_LOST, 3)  # A fence that is left in place would fail all later tests.
 
-    assert shut.count("drop") >= len([p for p in hall.fleet.hosts if p.site != reader.a])
-    assert lost(hall, citizen) == []
+    assert shut.count("drop") >= len([p for p in demo_city.fleet.hosts if p.site != reader.a])
+    assert lost(demo_city, citizen) == []
 
 
-def test_manual_promotion_of_the_synchronous_standby_loses_no_row(stage: DeployedCity) -> None:
+def test_manual_promotion_of_the_synchronous_standby_loses_no_row(small_city: DeployedCity) -> None:
     """No agent nominates the standby, and a lag limit that nothing can meet keeps Patroni from electing it."""
-    reader, set_limit = begin(stage), "patronictl edit-config --force -q -s maximum_lag_on_failover={}".format
-    with open_database_pair(stage) as pair:
+    reader, set_limit = begin(small_city), "patronictl edit-config --force -q -s maximum_lag_on_failover={}".format
+    with open_database_pair(small_city) as pair:
         limit = json.loads(pair.read_key("config"))["maximum_lag_on_failover"]
-        for host in stage.fleet.running(Component.FAILOVER_AGENT):
+        for host in small_city.fleet.running(Component.FAILOVER_AGENT):
             pair.run(host.name, "systemctl stop govcloud-failover")
         pair.run(pair.standby, set_limit(-1 << 40))
         try:
@@ -180,11 +182,11 @@ def test_manual_promotion_of_the_synchronous_standby_loses_no_row(stage: Deploye
         assert pair.read_key("leader") == pair.standby
 
 
-def test_manual_promotion_of_an_outdated_standby_needs_its_own_block(stage: DeployedCity) -> None:
+def test_manual_promotion_of_an_outdated_standby_needs_its_own_block(small_city: DeployedCity) -> None:
     """The block for a synchronous standby refuses. The row that the forced promotion loses is saved later."""
-    before = begin(stage)
-    reader = Reader(stage, before.b, before.a)
-    with open_database_pair(stage) as pair:
+    before = begin(small_city)
+    reader = Reader(small_city, before.b, before.a)
+    with open_database_pair(small_city) as pair:
         pair.miss_promotion()
         assert "has no synchronous standby" in reader.run(blocks()[SITE_LOST][2])
         assert not pair.read_key("leader")
@@ -199,26 +201,26 @@ def test_manual_promotion_of_an_outdated_standby_needs_its_own_block(stage: Depl
 
 def test_manual_switchovers_lose_no_row(reader: Reader) -> None:
     """The primary moves between the active sites, to the DR site, and back."""
-    with citizens(reader.hall, "moves") as citizen:
+    with citizens(reader.demo_city, "moves") as citizen:
         reader.type("Planned switchover")
-        assert begin(reader.hall).a == reader.b
+        assert begin(reader.demo_city).a == reader.b
         reader.type(TO_DR)
         wait_for_receipts(citizen)
         reader.type(TO_CITY)
 
-    assert lost(reader.hall, citizen) == []
+    assert lost(reader.demo_city, citizen) == []
 
 
 def test_manual_survivor_serves_alone_and_rejoins_the_others(reader: Reader) -> None:
     """The primary's site and the DR site lose power."""
-    with citizens(reader.hall, "survivor") as citizen:
+    with citizens(reader.demo_city, "survivor") as citizen:
         reader.power("off", reader.a, "away")
         reader.type(SURVIVOR)
         wait_for_receipts(citizen)
         reader.power("on", reader.a, "away")
         reader.type(TAKE_BACK)
 
-    assert lost(reader.hall, citizen) == []
+    assert lost(reader.demo_city, citizen) == []
 
 
 def test_manual_dr_failover_and_failback_keep_dr_writes(reader: Reader) -> None:
@@ -226,12 +228,12 @@ def test_manual_dr_failover_and_failback_keep_dr_writes(reader: Reader) -> None:
     reader.power("off", reader.a, reader.b)
     reader.type(CITY_LOST, 0)
     reader.type(CITY_LOST, 1)
-    with citizens(reader.hall, "city") as citizen:
+    with citizens(reader.demo_city, "city") as citizen:
         reader.power("on", reader.a, reader.b)
         reader.type(CITY_BACK)
         reader.type(TO_CITY)
 
-    assert lost(reader.hall, citizen) == []
+    assert lost(reader.demo_city, citizen) == []
 
 
 def test_manual_start_works_without_the_dr_site(reader: Reader) -> None:
@@ -242,7 +244,7 @@ def test_manual_start_works_without_the_dr_site(reader: Reader) -> None:
         "until ./on $a postgresql 'sudo journalctl -b -u patroni | grep \"waiting: cannot rule out\"'; do sleep 2; done"
     )
     reader.type(STOPPED, 0)
-    with citizens(reader.hall, "restart"):
+    with citizens(reader.demo_city, "restart"):
         reader.power("on", "away")
         reader.type(STOPPED, 1)
 

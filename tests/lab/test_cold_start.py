@@ -34,9 +34,9 @@ def list_listeners(hosts: list[LabMachine]) -> set[tuple[str, str]]:
     return {(host.spec.name, line.split()[3]) for host in hosts for line in run_on(host, "ss", "-Hltn").splitlines()}
 
 
-def test_every_service_survives_a_late_address(stage: DeployedCity) -> None:
+def test_every_service_survives_a_late_address(small_city: DeployedCity) -> None:
     """All hosts boot without an address. Once they have it, the cloud becomes healthy with no repair."""
-    hosts = list_hosts(stage, *stage.cloud.sites)
+    hosts = list_hosts(small_city, *small_city.cloud.sites)
     listeners, inits = list_listeners(hosts), {host.init_pid() for host in hosts}
     try:
         for host in hosts:
@@ -53,22 +53,22 @@ def test_every_service_survives_a_late_address(stage: DeployedCity) -> None:
 
     wait_until(lambda: listeners <= list_listeners(hosts), 120, 3)
     assert listeners - list_listeners(hosts) == set()
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
 
 
 @pytest.mark.parametrize("sites", [("north",), ("north", "south", "away")], ids=["one-site", "all-sites"])
-def test_servers_stay_off_until_recover_starts_them(stage: DeployedCity, sites: tuple[str, ...]) -> None:
+def test_servers_stay_off_until_recover_starts_them(small_city: DeployedCity, sites: tuple[str, ...]) -> None:
     """One run of `recover` brings back a site or the whole cloud."""
-    hosts, targets = list_hosts(stage, *sites), [f"--site={site}" for site in sites]
+    hosts, targets = list_hosts(small_city, *sites), [f"--site={site}" for site in sites]
     try:
         for action in ("off", "on"):
-            stage.govcloud.run("lab", "power", action, stage.path, *targets, limit=600)
+            small_city.govcloud.run("lab", "power", action, small_city.path, *targets, limit=600)
         assert not any(host.running() for host in hosts)
 
-        result = stage.govcloud.run("recover", stage.path, "--yes", "--json", limit=900).document
+        result = small_city.govcloud.run("recover", small_city.path, "--yes", "--json", limit=900).document
 
         started = {repair["host"] for repair in result["repairs"] if repair["action"] == "start-server"}
         assert started == {host.spec.name for host in hosts}
     finally:
-        stage.govcloud.run("lab", "up", stage.path, limit=600)
-    stage.wait_until_healthy()
+        small_city.govcloud.run("lab", "up", small_city.path, limit=600)
+    small_city.wait_until_healthy()

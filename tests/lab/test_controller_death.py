@@ -45,41 +45,41 @@ KINDS = {
 
 
 @pytest.fixture(scope="module")
-def at(hall: DeployedCity) -> Controller:
+def at(demo_city: DeployedCity) -> Controller:
     """Return the controller's machine with the private keys of those whose signatures count."""
-    people = create_approvers(hall.folder, hall.path, PEOPLE)
+    people = create_approvers(demo_city.folder, demo_city.path, PEOPLE)
     return Controller(
-        hall.govcloud,
-        hall.path,
-        get_drills_directory(get_state_directory(hall.cloud.name, hall.govcloud.environ)),
+        demo_city.govcloud,
+        demo_city.path,
+        get_drills_directory(get_state_directory(demo_city.cloud.name, demo_city.govcloud.environ)),
         people,
     )
 
 
-def words_for(hall: DeployedCity, at: Controller, kind: Kind) -> tuple[str, ...]:
-    words = (str(hall.write_short_scenario(kind.scenario)), *(("--site", at.leading_site()) if kind.sited else ()))
+def words_for(demo_city: DeployedCity, at: Controller, kind: Kind) -> tuple[str, ...]:
+    words = (str(demo_city.write_short_scenario(kind.scenario)), *(("--site", at.leading_site()) if kind.sited else ()))
     return (*words, *(at.agree(words) if kind.may_lose else ()))
 
 
-def is_well(hall: DeployedCity) -> bool:
+def is_well(demo_city: DeployedCity) -> bool:
     """Wait for all to be well."""
-    return eventually(lambda: hall.govcloud.run("status", hall.path, "--json", expect=None).code == 0, WELL_S)
+    return eventually(lambda: demo_city.govcloud.run("status", demo_city.path, "--json", expect=None).code == 0, WELL_S)
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS.keys())
-def test_run_completes_although_every_controller_is_killed(hall: DeployedCity, at: Controller, kind: Kind) -> None:
+def test_run_completes_although_every_controller_is_killed(demo_city: DeployedCity, at: Controller, kind: Kind) -> None:
     """No row is lost and no fault remains, although the RTO may be exceeded."""
-    assert is_well(hall)
-    before = snapshot_lab(hall.layout)
+    assert is_well(demo_city)
+    before = snapshot_lab(demo_city.layout)
     # A run that dies amid its faults only heals: the first controller lives longer each time, until plans were gone on with.
     for first in count(1):
-        acts, ended = at.kill_behind_each_act(words_for(hall, at, kind), first)
+        acts, ended = at.kill_behind_each_act(words_for(demo_city, at, kind), first)
         rows = ended.document["rows"]
         print(f"{kind.scenario}: {len(acts)} died, first behind {acts[0]}; {ended.document['verdict']}, {rows}")
         assert ended.code in {0, 1, 6}, ended.text
         assert kind.may_lose or rows["lost"] == 0
-        assert is_well(hall)
-        assert diff_snapshots(before, snapshot_lab(hall.layout)) == []
+        assert is_well(demo_city)
+        assert diff_snapshots(before, snapshot_lab(demo_city.layout)) == []
         if next(act for act in acts if act.startswith(("step-", "heal-"))).startswith("step-"):
             break
     assert len(acts) >= kind.acts, acts

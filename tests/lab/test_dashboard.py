@@ -36,44 +36,46 @@ RECORD_SIGNS = """signs => {
 
 
 @pytest.fixture
-def page(stage: DeployedCity) -> Iterator[Page]:
+def page(small_city: DeployedCity) -> Iterator[Page]:
     """The dashboard of a healthy city whose primary is at north."""
-    stage.wait_until_healthy()
-    move_primary_north(stage)
-    with run_dashboard(stage.govcloud, stage.path) as (url, _), open_page(url) as opened:
+    small_city.wait_until_healthy()
+    move_primary_north(small_city)
+    with run_dashboard(small_city.govcloud, small_city.path) as (url, _), open_page(url) as opened:
         opened.wait_for_selector("body:has(#verdict.pass) #replicas [data-site=north] .primary")
         yield opened
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
 
 
-def list_shown_secrets(stage: DeployedCity, page: Page) -> list[str]:
+def list_shown_secrets(small_city: DeployedCity, page: Page) -> list[str]:
     content = page.content()
-    return [name for name, secret in stage.credentials.passwords.items() if secret in content]
+    return [name for name, secret in small_city.credentials.passwords.items() if secret in content]
 
 
-def wait_for_promotion(stage: DeployedCity, host: str) -> float:
+def wait_for_promotion(small_city: DeployedCity, host: str) -> float:
     """Return the Unix time at which Patroni first called the host primary."""
     for _ in poll(120.0, 0.2):
         with suppress(NoAnswer):
             if (
-                stage.web.get(f"https://{stage.fleet.get_host(host).address}:8008/patroni").parse_json()["role"]
+                small_city.web.get(f"https://{small_city.fleet.get_host(host).address}:8008/patroni").parse_json()[
+                    "role"
+                ]
                 == "primary"
             ):
                 return time.time()
     raise AssertionError(f"{host} was not promoted")
 
 
-def test_page_shows_a_site_cut_and_the_new_primary_within_five_seconds(stage: DeployedCity, page: Page) -> None:
+def test_page_shows_a_site_cut_and_the_new_primary_within_five_seconds(small_city: DeployedCity, page: Page) -> None:
     """No drill runs: with its clients too, two cores are overloaded and the delays would measure the machine."""
-    injector = LabInjector(stage.cloud, stage.layout)
+    injector = LabInjector(small_city.cloud, small_city.layout)
     page.evaluate(RECORD_SIGNS, SIGNS)
     try:
         injector.inject("cut", "site", "north")
         cut_at = time.time()
-        promoted_at = wait_for_promotion(stage, "records-south-1")
+        promoted_at = wait_for_promotion(small_city, "records-south-1")
         for sign in SIGNS.values():
             page.wait_for_selector(sign)
-        assert list_shown_secrets(stage, page) == []
+        assert list_shown_secrets(small_city, page) == []
     finally:
         injector.heal("cut", "site", "north")
     page.wait_for_selector("#verdict.pass", timeout=1000 * HEALTH_TIMEOUT_S)
@@ -86,14 +88,14 @@ def test_page_shows_a_site_cut_and_the_new_primary_within_five_seconds(stage: De
 
 
 @pytest.mark.extended
-def test_page_shows_the_outage_during_a_drill_and_then_its_report(stage: DeployedCity, page: Page) -> None:
+def test_page_shows_the_outage_during_a_drill_and_then_its_report(small_city: DeployedCity, page: Page) -> None:
     """Two slow cores may not be enough: the drill is inconclusive if its clients wait for a processor."""
     options = ("site-network-loss-unattended", "--site", "north", "--json")
-    drill = stage.govcloud.start("drill", "run", stage.path, *options)
+    drill = small_city.govcloud.start("drill", "run", small_city.path, *options)
     try:
         drill.wait_for_stderr("injected")
         page.wait_for_selector(OUTAGE, state="attached")
-        assert list_shown_secrets(stage, page) == []
+        assert list_shown_secrets(small_city, page) == []
     finally:
         ended = drill.wait(600.0)
 

@@ -38,24 +38,24 @@ def find_city_primary(lab: DeployedCity) -> str:
 
 
 @pytest.mark.extended
-def test_dropped_table_is_restored_to_a_point_in_time(stage: DeployedCity) -> None:
+def test_dropped_table_is_restored_to_a_point_in_time(small_city: DeployedCity) -> None:
     """The table comes back from the backup and archived WAL, without the row that was written after that time."""
-    primary = find_city_primary(stage)
-    query(stage, primary, "CREATE TABLE deeds (id int PRIMARY KEY)", "INSERT INTO deeds VALUES (1), (2)")
-    target_time = query(stage, primary, "SELECT now()")
-    query(stage, primary, "INSERT INTO deeds VALUES (3)", "DROP TABLE deeds")
+    primary = find_city_primary(small_city)
+    query(small_city, primary, "CREATE TABLE deeds (id int PRIMARY KEY)", "INSERT INTO deeds VALUES (1), (2)")
+    target_time = query(small_city, primary, "SELECT now()")
+    query(small_city, primary, "INSERT INTO deeds VALUES (3)", "DROP TABLE deeds")
 
     options = ("--at", target_time, "--table", "deeds", "--put-back", "--yes")
-    stage.govcloud.run("restore", stage.path, *options, limit=600)
+    small_city.govcloud.run("restore", small_city.path, *options, limit=600)
 
-    assert query(stage, primary, LIST_IDS.format("deeds"), "DROP TABLE deeds") == "1,2"
+    assert query(small_city, primary, LIST_IDS.format("deeds"), "DROP TABLE deeds") == "1,2"
 
 
-def test_rows_and_files_come_back_after_ransomware(stage: DeployedCity, tmp_path: Path) -> None:
+def test_rows_and_files_come_back_after_ransomware(small_city: DeployedCity, tmp_path: Path) -> None:
     """Root on one of PowerDNS's hosts destroys its folder and its rows. The host at the DR site reads the result."""
 
     def run(command: str, *options: str | Path, expect: int | None = 0) -> CommandResult:
-        return stage.govcloud.run(*command.split(), stage.path, *options, expect=expect, limit=600)
+        return small_city.govcloud.run(*command.split(), small_city.path, *options, expect=expect, limit=600)
 
     def run_on(site: str, *argv: str) -> str:
         return run("lab shell", f"{THIRD_PARTY_APPLICATION}-{site}-1", "--", *argv).out
@@ -70,36 +70,36 @@ def test_rows_and_files_come_back_after_ransomware(stage: DeployedCity, tmp_path
     run_on("south", "python3", "-c", DESTROY, "UPDATE records SET ttl = 1")
     assert all(now != then for now, then in zip(read_state(), before, strict=True))
 
-    restore_with_approval(run, stage.path, tmp_path, "--application", THIRD_PARTY_APPLICATION, "--at", at)
+    restore_with_approval(run, small_city.path, tmp_path, "--application", THIRD_PARTY_APPLICATION, "--at", at)
 
     assert read_state() == before
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
 
 
 @pytest.mark.last
-def test_dr_site_takes_over_with_a_second_person_and_fails_back(stage: DeployedCity, tmp_path: Path) -> None:
+def test_dr_site_takes_over_with_a_second_person_and_fails_back(small_city: DeployedCity, tmp_path: Path) -> None:
     """Both active sites lose power. The DR site is promoted only with an approval, and its writes survive failback."""
     operator = OnCallOperator(
-        stage.govcloud, stage.path, create_approvers(tmp_path, stage.path, ("li.na", "chen.jing"))
+        small_city.govcloud, small_city.path, create_approvers(tmp_path, small_city.path, ("li.na", "chen.jing"))
     )
-    query(stage, find_city_primary(stage), "CREATE TABLE visits AS SELECT 1 AS id")
+    query(small_city, find_city_primary(small_city), "CREATE TABLE visits AS SELECT 1 AS id")
 
-    with BackgroundClients(stage, "city-loss") as clients:
-        stage.govcloud.run("lab", "power", "off", stage.path, *CITY_SITES, limit=600)
+    with BackgroundClients(small_city, "city-loss") as clients:
+        small_city.govcloud.run("lab", "power", "off", small_city.path, *CITY_SITES, limit=600)
         operator.wait_for_recovery_plan()
-        refused = stage.govcloud.run("recover", stage.path, "--yes", "--json", expect=4, limit=600)
+        refused = small_city.govcloud.run("recover", small_city.path, "--yes", "--json", expect=4, limit=600)
         assert refused.document["error"]["code"] == "approval-required"
-        assert not is_primary(stage, DR_HOST)
+        assert not is_primary(small_city, DR_HOST)
         service = operator.recover(1, "north", "south")["services"]["records"]
     assert (service["situation"], service["leader"]) == ("dr-leads-alone", "away")
     assert clients.measure_impact().rows > 0
-    query(stage, DR_HOST, "INSERT INTO visits VALUES (2)")
+    query(small_city, DR_HOST, "INSERT INTO visits VALUES (2)")
 
-    with BackgroundClients(stage, "failback") as clients:
-        stage.govcloud.run("lab", "power", "on", stage.path, *CITY_SITES, limit=600)
-        stage.govcloud.run("lab", "up", stage.path, limit=600)  # The plan to sign exists only once they run.
+    with BackgroundClients(small_city, "failback") as clients:
+        small_city.govcloud.run("lab", "power", "on", small_city.path, *CITY_SITES, limit=600)
+        small_city.govcloud.run("lab", "up", small_city.path, limit=600)  # The plan to sign exists only once they run.
         service = operator.recover(0, signed=True)["services"]["records"]
     assert service["situation"] == "well"
     assert clients.measure_impact().lost == 0
-    assert not is_primary(stage, DR_HOST)
-    assert query(stage, find_city_primary(stage), LIST_IDS.format("visits"), "DROP TABLE visits") == "1,2"
+    assert not is_primary(small_city, DR_HOST)
+    assert query(small_city, find_city_primary(small_city), LIST_IDS.format("visits"), "DROP TABLE visits") == "1,2"

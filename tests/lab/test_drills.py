@@ -16,88 +16,92 @@ pytestmark = [*LAB, pytest.mark.timeout(1200)]
 SWITCHOVER_TARGET_S = 5.0
 
 
-def run_drill(hall: DeployedCity, name: str, *words: str, command: Govcloud | None = None) -> dict[str, Any]:
+def run_drill(demo_city: DeployedCity, name: str, *words: str, command: Govcloud | None = None) -> dict[str, Any]:
     """Wait until the cloud is healthy, and run a drill that must pass; its evidence is checked offline."""
-    scenario = hall.write_short_scenario(name)
-    hall.wait_until_healthy()
-    ended = (command or hall.govcloud).start("drill", "run", hall.path, scenario, *words, "--json").wait(600.0)
+    scenario = demo_city.write_short_scenario(name)
+    demo_city.wait_until_healthy()
+    ended = (
+        (command or demo_city.govcloud).start("drill", "run", demo_city.path, scenario, *words, "--json").wait(600.0)
+    )
     assert ended.code == 0, ended.text
     document: dict[str, Any] = ended.document
-    hall.govcloud.run("report", "verify", document["folder"], "--head-from", "etcd")
+    demo_city.govcloud.run("report", "verify", document["folder"], "--head-from", "etcd")
     print(f"{name}: {document['whole']['seconds']:.2f} s, rows {document['rows']}")
     return document
 
 
-def run_recover(hall: DeployedCity, code: int, *words: str) -> dict[str, Any]:
+def run_recover(demo_city: DeployedCity, code: int, *words: str) -> dict[str, Any]:
     """Return what `recover` says after it did what there is to do."""
-    ended = hall.govcloud.start("recover", hall.path, "--yes", "--json", *words).wait(600.0)
+    ended = demo_city.govcloud.start("recover", demo_city.path, "--yes", "--json", *words).wait(600.0)
     assert ended.code == code, ended.text
     document: dict[str, Any] = ended.document
     print("recover:", {name: one["situation"] for name, one in document["services"].items()})
     return document
 
 
-def test_snapshot_comparison_detects_an_active_fault(stage: DeployedCity) -> None:
+def test_snapshot_comparison_detects_an_active_fault(small_city: DeployedCity) -> None:
     """Negative control: the leftover check that the other tests use detects a cut link."""
-    before = snapshot_lab(stage.layout)
-    stage.govcloud.run("lab", "cut", stage.path, "--carrier", str(stage.cloud.links[0].carrier))
+    before = snapshot_lab(small_city.layout)
+    small_city.govcloud.run("lab", "cut", small_city.path, "--carrier", str(small_city.cloud.links[0].carrier))
     try:
-        assert diff_snapshots(before, snapshot_lab(stage.layout))
+        assert diff_snapshots(before, snapshot_lab(small_city.layout))
     finally:
-        stage.govcloud.run("lab", "heal", stage.path)
+        small_city.govcloud.run("lab", "heal", small_city.path)
 
 
 @pytest.mark.city
-def test_switchover_and_back_loses_nothing(stage: DeployedCity) -> None:
+def test_switchover_and_back_loses_nothing(small_city: DeployedCity) -> None:
     """The primary moves to the other site and back within the tier's RTO."""
-    before = snapshot_lab(stage.layout)
+    before = snapshot_lab(small_city.layout)
 
-    assert run_drill(stage, "switchover-and-back")["rows"]["lost"] == 0
-    assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
+    assert run_drill(small_city, "switchover-and-back")["rows"]["lost"] == 0
+    assert diff_snapshots(before, snapshot_lab(small_city.layout)) == []
 
 
 @pytest.mark.bench
-def test_switchover_and_back_meets_its_target(stage: DeployedCity) -> None:
+def test_switchover_and_back_meets_its_target(small_city: DeployedCity) -> None:
     """The clients' longest outage, on a machine that does nothing else."""
-    assert run_drill(stage, "switchover-and-back")["whole"]["seconds"] < SWITCHOVER_TARGET_S
+    assert run_drill(small_city, "switchover-and-back")["whole"]["seconds"] < SWITCHOVER_TARGET_S
 
 
 @pytest.mark.extended
-def test_crashed_primary_recovers_automatically(stage: DeployedCity) -> None:
+def test_crashed_primary_recovers_automatically(small_city: DeployedCity) -> None:
     """Only its processes are killed; no row is lost, whichever member becomes primary."""
-    before = snapshot_lab(stage.layout)
-    drill = run_drill(stage, "primary-crash")
+    before = snapshot_lab(small_city.layout)
+    drill = run_drill(small_city, "primary-crash")
 
     assert drill["rows"]["lost"] == 0
     assert drill["whole"]["seconds"] > 0
-    assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
+    assert diff_snapshots(before, snapshot_lab(small_city.layout)) == []
 
 
 @pytest.mark.extended
-def test_recover_handles_a_lost_site_and_its_return(stage: DeployedCity) -> None:
+def test_recover_handles_a_lost_site_and_its_return(small_city: DeployedCity) -> None:
     """Without a drill, one `recover` fails over and another rejoins the site."""
-    before = snapshot_lab(stage.layout)
-    if run_recover(stage, 0, "--plan-only")["services"]["records"]["leader"] != "north":
-        stage.govcloud.run("switchover", stage.path, "--to", "north", "--yes")  # who serves clients stands at south
-    stage.govcloud.run("lab", "cut", stage.path, "--site", "north")
+    before = snapshot_lab(small_city.layout)
+    if run_recover(small_city, 0, "--plan-only")["services"]["records"]["leader"] != "north":
+        small_city.govcloud.run(
+            "switchover", small_city.path, "--to", "north", "--yes"
+        )  # who serves clients stands at south
+    small_city.govcloud.run("lab", "cut", small_city.path, "--site", "north")
     try:
-        lost = run_recover(stage, 1)
+        lost = run_recover(small_city, 1)
     finally:
-        stage.govcloud.run("lab", "heal", stage.path)
-    back = run_recover(stage, 0)
+        small_city.govcloud.run("lab", "heal", small_city.path)
+    back = run_recover(small_city, 0)
 
     assert {run["rows"]["lost"] for run in lost["runs"] + back["runs"]} <= {0}
     assert lost["services"]["records"]["situation"] == "site-lost"
     assert lost["services"]["records"]["leader"] == "south"
     assert back["services"]["records"]["situation"] == "well"
-    assert diff_snapshots(before, snapshot_lab(stage.layout)) == []
+    assert diff_snapshots(before, snapshot_lab(small_city.layout)) == []
 
 
 @pytest.mark.city
-def test_losing_one_of_two_links_goes_unnoticed(hall: DeployedCity) -> None:
+def test_losing_one_of_two_links_goes_unnoticed(demo_city: DeployedCity) -> None:
     """The test clients lose no row."""
-    before = snapshot_lab(hall.layout)
-    drill = run_drill(hall, "one-line-cut")
+    before = snapshot_lab(demo_city.layout)
+    drill = run_drill(demo_city, "one-line-cut")
 
     assert drill["rows"]["lost"] == 0
-    assert diff_snapshots(before, snapshot_lab(hall.layout)) == []
+    assert diff_snapshots(before, snapshot_lab(demo_city.layout)) == []

@@ -37,9 +37,9 @@ def find_wrong_answers(city: DeployedCity, host: str, expected: dict[tuple[str, 
     return {str(request): status for request, status in answers if status != expected[request]}
 
 
-def test_proxy_and_database_cannot_write_foreign_keys(stage: DeployedCity) -> None:
+def test_proxy_and_database_cannot_write_foreign_keys(small_city: DeployedCity) -> None:
     """Every member refuses them, and serves the same hosts their own keys."""
-    clusters, name = stage.fleet.etcd_clusters(), secrets.token_hex(4)
+    clusters, name = small_city.fleet.etcd_clusters(), secrets.token_hex(4)
     members, standby = [host.address for host in clusters["quorum"]], clusters["records-away"][0].address
     own, foreign = f"/govcloud/failover/records/{name}", f"/service/other/{name}"
     database = {(standby, 2379, "put", foreign): 403}
@@ -49,6 +49,6 @@ def test_proxy_and_database_cannot_write_foreign_keys(stage: DeployedCity) -> No
         database |= {**refused, (member, 2379, "put", own): 200, (member, 2379, "deleterange", own): 200}
         proxy |= {**refused, (member, 2379, "put", own): 403, (member, 2379, "range", "/service/records/leader"): 200}
 
-    assert find_wrong_answers(stage, DATABASE, database) == {}
-    assert find_wrong_answers(stage, PROXY, proxy) == {}
-    assert [etcd.get(stage.web, address, foreign) for address in (members[0], standby)] == [None, None]
+    assert find_wrong_answers(small_city, DATABASE, database) == {}
+    assert find_wrong_answers(small_city, PROXY, proxy) == {}
+    assert [etcd.get(small_city.web, address, foreign) for address in (members[0], standby)] == [None, None]

@@ -33,24 +33,24 @@ def expire_certificate(authority: CertificatePair, pair: CertificatePair) -> Cer
     return replace(pair, certificate=new.public_bytes(serialization.Encoding.PEM).decode())
 
 
-def test_recover_names_the_expiry_and_the_command_that_repairs_it(stage: DeployedCity) -> None:
+def test_recover_names_the_expiry_and_the_command_that_repairs_it(small_city: DeployedCity) -> None:
     """Etcd and Patroni are restarted, so that no connection from before the expiry keeps the database running."""
-    home = get_state_directory(stage.cloud.name, stage.govcloud.environ)
-    vault = _open_vault_in(home, stage.govcloud.environ, lambda _: None)
+    home = get_state_directory(small_city.cloud.name, small_city.govcloud.environ)
+    vault = _open_vault_in(home, small_city.govcloud.environ, lambda _: None)
     secrets = vault.read(())
     expired = {host: expire_certificate(secrets.authority, pair) for host, pair in secrets.hosts.items()}
     vault.write(replace(secrets, hosts=expired))
     for host, pair in expired.items():
-        run_on(stage, host, f"printf %s '{pair.certificate}' > /etc/govcloud/tls/host.crt")
+        run_on(small_city, host, f"printf %s '{pair.certificate}' > /etc/govcloud/tls/host.crt")
     for host in expired:
-        run_on(stage, host, "systemctl try-restart --no-block 'etcd*' 'patroni*'")
+        run_on(small_city, host, "systemctl try-restart --no-block 'etcd*' 'patroni*'")
 
-    diagnosis = stage.govcloud.run("recover", stage.path, "--yes", "--json", expect=None, limit=LIMIT_S)
-    stage.govcloud.run("secrets", "renew", stage.path, "--due", "--yes", limit=LIMIT_S)
+    diagnosis = small_city.govcloud.run("recover", small_city.path, "--yes", "--json", expect=None, limit=LIMIT_S)
+    small_city.govcloud.run("secrets", "renew", small_city.path, "--due", "--yes", limit=LIMIT_S)
 
     findings = [one for one in diagnosis.document["findings"] if one["id"] == "certificate-expired"]
     assert diagnosis.code == 1, diagnosis.text
     assert {one["where"] for one in findings} == set(expired)
     assert all("secrets renew" in one["command"] for one in findings)
-    recover(stage, "--yes", 0)
-    stage.govcloud.run("status", stage.path)
+    recover(small_city, "--yes", 0)
+    small_city.govcloud.run("status", small_city.path)

@@ -39,9 +39,9 @@ UPDATE_ALL = f"SET search_path = soak; {BULK_UPDATE.format(0, 100_000)}"
 
 
 @pytest.fixture
-def load(stage: DeployedCity, tmp_path: Path) -> Iterator[Load]:
+def load(small_city: DeployedCity, tmp_path: Path) -> Iterator[Load]:
     """A light load. Afterwards every server must hold every acknowledged write, and `status` must be healthy."""
-    city = LabCity(stage.path, stage.govcloud.environ, tmp_path)
+    city = LabCity(small_city.path, small_city.govcloud.environ, tmp_path)
     cluster.reset_handover_limit(city)
     with run_load(city, LoadOptions(scale=1, clients=2, rate=20, attempt_timeout_s=2.0)) as running:
         yield running

@@ -12,7 +12,7 @@ ROOT = Path(__file__).parents[2]
 CONFTEST = """
 from contextlib import contextmanager
 import tests.lab.conftest
-from tests.lab.conftest import hall, pytest_collection_modifyitems, pytest_runtest_teardown, stage
+from tests.lab.conftest import demo_city, pytest_collection_modifyitems, pytest_runtest_teardown, small_city
 
 @contextmanager
 def announce(city, edit=None):
@@ -35,14 +35,14 @@ def test_own_last(own): print("\\nevent last")
 def test_own(own): print("\\nevent own")
 @pytest.mark.first
 def test_own_first(own): print("\\nevent first")
-def test_hall(hall): print("\\nevent hall")
-def test_stage(stage): print("\\nevent stage")
+def test_demo(demo_city): print("\\nevent demo_city")
+def test_small(small_city): print("\\nevent small_city")
 """
 MIXED_MODULE = """
 import pytest
 pytestmark = pytest.mark.lab
 @pytest.fixture(scope="module")
-def tenant(hall):
+def tenant(demo_city):
     yield
     print("\\nevent cleanup")
 def test_with_lab(tenant): pass
@@ -63,7 +63,7 @@ def list_events(folder: Path, *modules: str) -> list[str]:
 @pytest.mark.slow
 def test_each_lab_is_raised_once_and_is_down_before_the_next(tmp_path: Path) -> None:
     """Three modules in random order share two cities, and each has one of its own."""
-    shared = [event for lab in ("stage", "hall") for event in ("up", lab, lab, lab, "down")]
+    shared = [event for lab in ("small_city", "demo_city") for event in ("up", lab, lab, lab, "down")]
 
     assert list_events(tmp_path, *[MODULE] * 3) == [*shared, *["up", "first", "own", "last", "down"] * 3]
 

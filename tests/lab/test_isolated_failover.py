@@ -31,8 +31,8 @@ from operations.isolated_failover.plan import SUBNET_CANDIDATES
 from operations.isolated_failover.record import PHASE_TITLES
 from tests.lab.application_city import ApplicationCity
 from tests.lab.command import RunningCommand
-from tests.lab.conftest import STAGE_VARIABLE, add_third_party_application
-from tests.lab.serve.deployed_city import STAGE, THIRD_PARTY_APPLICATION, DeployedCity, deployed
+from tests.lab.conftest import SMALL_CITY_VARIABLE, add_third_party_application
+from tests.lab.serve.deployed_city import SMALL_CITY, THIRD_PARTY_APPLICATION, DeployedCity, deployed
 
 pytestmark = [
     pytest.mark.lab,
@@ -64,11 +64,11 @@ table bridge observer {{
 
 @pytest.fixture(scope="module")
 def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
-    """A copy of `stage` for these tests alone, because they add an application."""
-    if folder := os.environ.get(STAGE_VARIABLE):
-        yield DeployedCity(Path(folder), STAGE)
+    """A copy of `small_city` for these tests alone, because they add an application."""
+    if folder := os.environ.get(SMALL_CITY_VARIABLE):
+        yield DeployedCity(Path(folder), SMALL_CITY)
         return
-    with deployed(DeployedCity(tmp_path_factory.mktemp("isolated"), STAGE), add_third_party_application) as made:
+    with deployed(DeployedCity(tmp_path_factory.mktemp("isolated"), SMALL_CITY), add_third_party_application) as made:
         yield made
 
 

@@ -86,9 +86,9 @@ class Ground:
         return self._references[phase.name]
 
     @staticmethod
-    def words(yard: SingleSiteDeployment, content: town.Topology) -> tuple[str, ...]:
+    def words(single_site: SingleSiteDeployment, content: town.Topology) -> tuple[str, ...]:
         """Return the options that name what the plan would destroy."""
-        document = yard.plan(content, expect=None)
+        document = single_site.plan(content, expect=None)
         named = [str(row["needs"]) for row in document["destroys"] if row["needs"]]
         return tuple(word.strip("'") for line in dict.fromkeys(named) for word in line.split(" ", 1))
 
@@ -104,8 +104,8 @@ def ground(testcity: TestCity, tmp_path_factory: pytest.TempPathFactory) -> Iter
     first = _first(testcity.cloud, sites[:2])
     print(f"GOVCLOUD_SEED={SEED}")
     yield Ground(quiet, struck, first)
-    for yard in (quiet, struck):
-        yard.destroy()
+    for single_site in (quiet, struck):
+        single_site.destroy()
 
 
 def _first(lab: Cloud, sites: tuple[str, ...]) -> town.Topology:
@@ -117,15 +117,15 @@ def _first(lab: Cloud, sites: tuple[str, ...]) -> town.Topology:
     return town.changed(town.topology(NAME, lab, sites, departments), ("templates/plain/volume_gb", 1))
 
 
-def _journals(yard: SingleSiteDeployment) -> list[Path]:
-    return [path for path in (yard.folder / "home").glob("stacks/*/states/*.journal") if path.stat().st_size]
+def _journals(single_site: SingleSiteDeployment) -> list[Path]:
+    return [path for path in (single_site.folder / "home").glob("stacks/*/states/*.journal") if path.stat().st_size]
 
 
 class Growth:
     """How many bytes a running deployment has put into its journals; those of a finished stack are emptied."""
 
-    def __init__(self, yard: SingleSiteDeployment) -> None:
-        self._yard = yard
+    def __init__(self, single_site: SingleSiteDeployment) -> None:
+        self._yard = single_site
         self._sizes: dict[Path, int] = {}
         self.bytes = 0
 
@@ -145,43 +145,43 @@ class Growth:
             self._sizes[path] = size
 
 
-def _watched(yard: SingleSiteDeployment, run: RunningCommand) -> int:
+def _watched(single_site: SingleSiteDeployment, run: RunningCommand) -> int:
     """Let a deployment end and return how much it wrote to its journals."""
-    growth = Growth(yard)
+    growth = Growth(single_site)
     growth.follow(run, float("inf"))
     ended = run.wait()
     assert ended.code == 0, ended.text
     return growth.bytes
 
 
-def _open_intents(yard: SingleSiteDeployment) -> int:
+def _open_intents(single_site: SingleSiteDeployment) -> int:
     """Return how many operations the journals begin and do not end."""
     count = 0
-    for path in _journals(yard):
+    for path in _journals(single_site):
         records = [json.loads(line.partition(b" ")[2]) for line in path.read_bytes().split(b"\n")[:-1]]
         begun = {record["n"] for record in records if record["k"] == "intent"}
         count += len(begun - {record.get("n") for record in records if record["k"] != "intent"})
     return count
 
 
-def _unfinished(yard: SingleSiteDeployment) -> bool:
+def _unfinished(single_site: SingleSiteDeployment) -> bool:
     """Whether a stack is on record as being worked on."""
-    records = (yard.folder / "home").glob("stacks/*/records/*.json")
+    records = (single_site.folder / "home").glob("stacks/*/records/*.json")
     return any(json.loads(path.read_text(encoding="utf-8"))["result"] == "acting" for path in records)
 
 
 def _struck(ground: Ground, phase: Phase, fraction: float, delay: float) -> int | None:
     """Kill one deployment and run it again; return the operations that were open, None when all was done already."""
-    reference, yard = ground.reference(phase), ground.struck
-    words = ground.words(yard, phase.end)
-    run = yard.start(phase.end, *words)
-    if Growth(yard).follow(run, fraction * reference.written):
+    reference, single_site = ground.reference(phase), ground.struck
+    words = ground.words(single_site, phase.end)
+    run = single_site.start(phase.end, *words)
+    if Growth(single_site).follow(run, fraction * reference.written):
         time.sleep(delay)
     alive = run.signal(signal.SIGKILL)
     run.wait()
-    left, hit = _open_intents(yard), alive and _unfinished(yard)
-    again = yard.deploy(phase.end, *words)
-    found = yard.census()
+    left, hit = _open_intents(single_site), alive and _unfinished(single_site)
+    again = single_site.deploy(phase.end, *words)
+    found = single_site.census()
     where = f"seed {SEED}, {phase.name}, killed at {fraction:.0%} and {delay:.2f} s"
     assert census.differences(reference.made, found) == [], where
     assert census.doubled(found) == {}, where
@@ -207,13 +207,13 @@ def _kills(ground: Ground, phase: Phase, wanted: int, back: Phase | None = None)
     return struck
 
 
-def _return(yard: SingleSiteDeployment, phase: Phase) -> None:
+def _return(single_site: SingleSiteDeployment, phase: Phase) -> None:
     if phase.name == "create":
-        yard.destroy()
-        assert all(not names for names in yard.census().values()), yard.census()
-        assert yard.list_missing() == []
+        single_site.destroy()
+        assert all(not names for names in single_site.census().values()), single_site.census()
+        assert single_site.list_missing() == []
     else:
-        yard.deploy(phase.start)
+        single_site.deploy(phase.start)
 
 
 def test_rerun_completes_a_killed_create(ground: Ground) -> None:

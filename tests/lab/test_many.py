@@ -20,7 +20,7 @@ from health.kinds.monitoring import query_prometheus
 from health.probes import etcd
 from health.probes.patroni import read_patroni
 from lab.down import tear_down_lab
-from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity
 from tests.lab.single_site import LAB
 from tests.lab.test_rolling import longest_gap
 from tests.playbooks.test_alerts import ALERTS, FILE
@@ -57,7 +57,7 @@ ABSENT_METRICS = {
 @pytest.fixture(scope="module")
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     """The city, deployed and proven, with a receiver for its alerts on one of its hosts."""
-    made = DeployedCity(tmp_path_factory.mktemp("many"), STAGE.with_name("many.yaml"))
+    made = DeployedCity(tmp_path_factory.mktemp("many"), SMALL_CITY.with_name("many.yaml"))
     made.copy_topology()
     tear_down_lab(made.cloud.name, made.layout)
     try:
@@ -81,7 +81,7 @@ def on(city: DeployedCity, host: str, *words: str) -> str:
 
 
 def start_receiver(city: DeployedCity) -> None:
-    program = STAGE.with_name("receiver.py").read_text(encoding="utf-8")
+    program = SMALL_CITY.with_name("receiver.py").read_text(encoding="utf-8")
     output = ("-p", f"StandardOutput=append:{RECEIVED}", "-p", "StandardError=journal")
     on(city, RECEIVER, "systemd-run", "--unit=receiver", *output, "python3", "-c", program)
 

@@ -52,23 +52,23 @@ def is_etcd_leader(city: DeployedCity, member: Host) -> bool:
 
 
 @pytest.mark.parametrize("role", ["leader", "follower"])
-def test_primary_keeps_its_lease_while_an_etcd_member_stalls(stage: DeployedCity, role: str) -> None:
+def test_primary_keeps_its_lease_while_an_etcd_member_stalls(small_city: DeployedCity, role: str) -> None:
     """The leader key is the same before the stall and after the member's return."""
-    members = stage.fleet.etcd_clusters()["quorum"]
-    stalled = next(member for member in members if is_etcd_leader(stage, member) == (role == "leader"))
+    members = small_city.fleet.etcd_clusters()["quorum"]
+    stalled = next(member for member in members if is_etcd_leader(small_city, member) == (role == "leader"))
     key = encode_base64("/service/records/leader")
-    before = call_etcd(stage, stalled, "kv/range", key=key)["kvs"]
+    before = call_etcd(small_city, stalled, "kv/range", key=key)["kvs"]
 
-    with BackgroundClients(stage, f"etcd-{role}") as clients, inject(stage, "disk-stall", stalled):
+    with BackgroundClients(small_city, f"etcd-{role}") as clients, inject(small_city, "disk-stall", stalled):
         time.sleep(STALL_S)
-        metrics = read_metrics(stage, stalled)
+        metrics = read_metrics(small_city, stalled)
     impact = clients.measure_impact()
 
     print(f"stalled etcd {role}: {impact}")
-    assert call_etcd(stage, stalled, "kv/range", key=key).get("kvs") == before
+    assert call_etcd(small_city, stalled, "kv/range", key=key).get("kvs") == before
     assert 'govcloud_write_stalled_seconds{cause="volume-stalled",component="etcd"}' in metrics
     assert (impact.lost, impact.seconds) == (0, 0)
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
 
 
 def write_objects(web: ProbeClient, servers: tuple[Host, ...], seconds: float) -> dict[str, float]:
@@ -94,24 +94,24 @@ def is_wal_archived(city: DeployedCity, repository: Host, segment: str) -> bool:
 
 
 @pytest.mark.parametrize(("fault", "cause"), [("disk-stall", "volume-stalled"), ("disk-fail", "volume-failing")])
-def test_objects_and_wal_go_to_the_other_server(stage: DeployedCity, fault: str, cause: str) -> None:
+def test_objects_and_wal_go_to_the_other_server(small_city: DeployedCity, fault: str, cause: str) -> None:
     """Writes are fast again once the replica is withdrawn. Afterwards it gets the objects and WAL that it missed."""
-    broken, healthy = objects.list_object_stores(stage.fleet)["files"]
-    web, primary = ProbeClient(stage.credentials, 40.0), find_city_primary(stage)
+    broken, healthy = objects.list_object_stores(small_city.fleet)["files"]
+    web, primary = ProbeClient(small_city.credentials, 40.0), find_city_primary(small_city)
 
-    with inject(stage, fault, broken):
+    with inject(small_city, fault, broken):
         first = write_objects(web, (healthy,), 12.0)
         switch = ("CREATE TEMP TABLE wal AS SELECT 1", "SELECT pg_walfile_name(pg_switch_wal())")
-        segment = query(stage, primary, *switch)
+        segment = query(small_city, primary, *switch)
         later = write_objects(web, (healthy, broken) if fault == "disk-stall" else (healthy,), 12.0)
-        assert wait_until(lambda: is_wal_archived(stage, healthy, segment), 30, 1)
-        metrics = read_metrics(stage, broken)
+        assert wait_until(lambda: is_wal_archived(small_city, healthy, segment), 30, 1)
+        metrics = read_metrics(small_city, broken)
 
     print(f"{fault}: seconds for a write, at first {[*first.values()]}, then {[*later.values()]}")
     assert max(later.values()) < 5
     assert f'govcloud_write_stalled_seconds{{cause="{cause}",component="object-store"}}' in metrics
     assert wait_until(lambda: has_objects(web, broken, [*first, *later]), 180, 2)
-    assert wait_until(lambda: is_wal_archived(stage, broken, segment), 120, 2)
+    assert wait_until(lambda: is_wal_archived(small_city, broken, segment), 120, 2)
     for name in first | later:
         objects.delete_object(web, healthy, name)
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()

@@ -23,7 +23,7 @@ from health.probes.credentials import create_tls_context
 from health.probes.http_client import ProbeClient
 from health.probes.objects import get_local_object, list_object_stores, put_object
 from inventories.fleet import Host
-from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed
+from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity, deployed
 from tests.lab.single_site import LAB
 from tests.lab.test_drills import run_drill
 from topology.model import SiteRole
@@ -36,7 +36,7 @@ PARTITION = ("--link=north-south-one", "--link=north-south-two")
 
 @pytest.fixture(scope="module")
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
-    with deployed(DeployedCity(tmp_path_factory.mktemp("objects"), STAGE.with_name("objects.yaml"))) as made:
+    with deployed(DeployedCity(tmp_path_factory.mktemp("objects"), SMALL_CITY.with_name("objects.yaml"))) as made:
         yield made
 
 

@@ -29,12 +29,12 @@ SEND_PING = (
 
 
 @pytest.fixture
-def city(stage: DeployedCity, tmp_path: Path) -> Iterator[LabCity]:
-    made = LabCity(stage.path, stage.govcloud.environ, tmp_path)
+def city(small_city: DeployedCity, tmp_path: Path) -> Iterator[LabCity]:
+    made = LabCity(small_city.path, small_city.govcloud.environ, tmp_path)
     yield made
     for fault in made.injector.in_force():
         made.injector.heal(*fault)
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
 
 
 def write_file(city: LabCity, host: str) -> None:
@@ -57,14 +57,14 @@ def test_disk_fault_stops_writes_until_the_host_boots_again(city: LabCity, fault
 
 
 @pytest.mark.parametrize("environment", ["lab", "production"])
-def test_stall_drill_passes_by_a_handover(stage: DeployedCity, city: LabCity, environment: str) -> None:
+def test_stall_drill_passes_by_a_handover(small_city: DeployedCity, city: LabCity, environment: str) -> None:
     """Both injectors stall the volume for long enough, and the drill's lock does not hold the stall watch back."""
     reset_handover_limit(city)
     before = read_last_handover(city)
-    command = build_production_command(stage) if environment == "production" else stage.govcloud
+    command = build_production_command(small_city) if environment == "production" else small_city.govcloud
 
-    with allow_drills(stage):
-        drill = run_drill(stage, "disk-stall", command=command)
+    with allow_drills(small_city):
+        drill = run_drill(small_city, "disk-stall", command=command)
 
     assert (drill["environment"], drill["rows"]["lost"]) == (environment, 0)
     assert read_last_handover(city) > before

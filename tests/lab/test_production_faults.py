@@ -81,42 +81,42 @@ def run_controller(city: DeployedCity, *faults: str) -> Iterator[None]:
 
 
 @pytest.fixture
-def injector(stage: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> Iterator[HostFaultInjector]:
+def injector(small_city: DeployedCity, monkeypatch: pytest.MonkeyPatch) -> Iterator[HostFaultInjector]:
     """An injector in this process. The city must be healthy again after the test."""
-    monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(stage.layout.clouds_yaml))
-    inventory = open_inventory(stage.path, {**os.environ, **stage.govcloud.environ}, lambda _: None)
+    monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(small_city.layout.clouds_yaml))
+    inventory = open_inventory(small_city.path, {**os.environ, **small_city.govcloud.environ}, lambda _: None)
     with build_host_fault_injector(inventory) as made:
         yield made
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
 
 
 @pytest.mark.parametrize("case", FAULTS)
 def test_fault_ends_by_itself_after_the_controller_is_killed(
-    stage: DeployedCity, injector: HostFaultInjector, case: str
+    small_city: DeployedCity, injector: HostFaultInjector, case: str
 ) -> None:
     """The fault outlives its first lease, another controller sees it, a fence stays, and no write is lost.
 
     DATABASE is the primary when the fault begins, so it returns beside a new primary.
     """
     faults, host, unit, trace = FAULTS[case]
-    move_primary_north(stage)
+    move_primary_north(small_city)
     fence = render_fence_rules("nowhere", {"nowhere": [IPv4Network("192.0.2.0/24")]})
-    run_on(stage, host, 'printf %s "$1" | nft -f -', fence)
+    run_on(small_city, host, 'printf %s "$1" | nft -f -', fence)
     try:
-        with BackgroundClients(stage, f"expiry-{case}") as clients:
-            with run_controller(stage, *faults):
+        with BackgroundClients(small_city, f"expiry-{case}") as clients:
+            with run_controller(small_city, *faults):
                 time.sleep(LEASE_S + 2)
-                assert trace in read_traces(stage, host, unit)
+                assert trace in read_traces(small_city, host, unit)
                 assert injector.in_force() == {ActiveFault(*fault.split("/")) for fault in faults}
             killed_s = time.monotonic()
-            wait_until(lambda: not read_traces(stage, host, unit), EXPIRY_LIMIT_S, 1.0)
+            wait_until(lambda: not read_traces(small_city, host, unit), EXPIRY_LIMIT_S, 1.0)
             gone_s = time.monotonic() - killed_s
-            assert read_traces(stage, host, unit) == ""
+            assert read_traces(small_city, host, unit) == ""
             assert gone_s <= EXPIRY_LIMIT_S
-            assert fence_table_name("nowhere") in run_on(stage, host, "nft list tables")
-            stage.wait_until_healthy()
+            assert fence_table_name("nowhere") in run_on(small_city, host, "nft list tables")
+            small_city.wait_until_healthy()
     finally:
-        run_on(stage, host, f"nft delete table inet {fence_table_name('nowhere')}")
+        run_on(small_city, host, f"nft delete table inet {fence_table_name('nowhere')}")
     impact = clients.measure_impact()
     print(f"{case}: gone {gone_s:.1f} s after the kill; {impact}")
 
@@ -124,36 +124,40 @@ def test_fault_ends_by_itself_after_the_controller_is_killed(
     assert (impact.lost, impact.rows > 0) == (0, True)
 
 
-def test_expiry_does_not_start_a_database_that_a_plan_stopped(stage: DeployedCity, injector: HostFaultInjector) -> None:
+def test_expiry_does_not_start_a_database_that_a_plan_stopped(
+    small_city: DeployedCity, injector: HostFaultInjector
+) -> None:
     """The plan's own script stops the database while the fault is in force."""
     try:
-        with run_controller(stage, f"stop-database/host/{DR_DATABASE}"):
-            run_on(stage, DR_DATABASE, STOP_SCRIPT)
-        assert wait_until(lambda: not read_traces(stage, DR_DATABASE), EXPIRY_LIMIT_S, 1.0)
+        with run_controller(small_city, f"stop-database/host/{DR_DATABASE}"):
+            run_on(small_city, DR_DATABASE, STOP_SCRIPT)
+        assert wait_until(lambda: not read_traces(small_city, DR_DATABASE), EXPIRY_LIMIT_S, 1.0)
         time.sleep(3.0)
 
-        assert read_traces(stage, DR_DATABASE, "patroni") == "stopped:patroni"
+        assert read_traces(small_city, DR_DATABASE, "patroni") == "stopped:patroni"
     finally:
-        run_on(stage, DR_DATABASE, START_SCRIPT)
+        run_on(small_city, DR_DATABASE, START_SCRIPT)
 
 
-def test_new_process_heals_the_cut_of_a_killed_controller(stage: DeployedCity, injector: HostFaultInjector) -> None:
+def test_new_process_heals_the_cut_of_a_killed_controller(
+    small_city: DeployedCity, injector: HostFaultInjector
+) -> None:
     """It cannot log in until the lease has run out, and waits for that."""
-    with run_controller(stage, f"cut/host/{DNS}"):
+    with run_controller(small_city, f"cut/host/{DNS}"):
         pass
     injector.heal("cut", "host", DNS)
 
     assert injector.in_force() == set()
-    assert wait_until(lambda: not read_traces(stage, DNS), 5.0, 0.5)
+    assert wait_until(lambda: not read_traces(small_city, DNS), 5.0, 0.5)
 
 
 def test_stopped_server_stays_off_until_a_new_process_heals_it(
-    stage: DeployedCity, injector: HostFaultInjector
+    small_city: DeployedCity, injector: HostFaultInjector
 ) -> None:
     """A fault through Nova does not expire, and stays listed."""
-    lab = LabInjector(stage.cloud, stage.layout)
+    lab = LabInjector(small_city.cloud, small_city.layout)
     try:
-        with run_controller(stage, f"stop-server/host/{DNS}"):
+        with run_controller(small_city, f"stop-server/host/{DNS}"):
             pass
         time.sleep(LEASE_S + 2)
         assert lab.is_off(DNS)
@@ -165,21 +169,23 @@ def test_stopped_server_stays_off_until_a_new_process_heals_it(
     assert injector.in_force() == set()
 
 
-def test_reboot_ends_the_fault_and_is_reported(stage: DeployedCity, injector: HostFaultInjector) -> None:
+def test_reboot_ends_the_fault_and_is_reported(small_city: DeployedCity, injector: HostFaultInjector) -> None:
     """The host starts its services as at any boot, and the controller does not set the fault again."""
     injector.inject("power", "host", DNS)
-    run_on(stage, DNS, "systemd-run --quiet --on-active=1 --timer-property=AccuracySec=100ms systemctl reboot")
+    run_on(small_city, DNS, "systemd-run --quiet --on-active=1 --timer-property=AccuracySec=100ms systemctl reboot")
 
     assert wait_until(injector.list_lapses, 2 * EXPIRY_LIMIT_S, 0.5)
     assert [lapse.host for lapse in injector.list_lapses()] == [DNS]
-    stage.wait_until_healthy()
+    small_city.wait_until_healthy()
     injector.heal("power", "host", DNS)
-    assert read_traces(stage, DNS, "pdns") == ""
+    assert read_traces(small_city, DNS, "pdns") == ""
 
 
-def test_site_cut_is_refused_while_a_host_does_not_answer(stage: DeployedCity, injector: HostFaultInjector) -> None:
+def test_site_cut_is_refused_while_a_host_does_not_answer(
+    small_city: DeployedCity, injector: HostFaultInjector
+) -> None:
     """The hosts that do answer are not touched."""
-    lab = LabInjector(stage.cloud, stage.layout)
+    lab = LabInjector(small_city.cloud, small_city.layout)
     lab.inject("cut", "host", DNS)
     try:
         with pytest.raises(GateRefused) as refused:
@@ -188,16 +194,16 @@ def test_site_cut_is_refused_while_a_host_does_not_answer(stage: DeployedCity, i
         lab.heal("cut", "host", DNS)
 
     assert refused.value.code == "fault-hosts-unreachable"
-    assert read_traces(stage, DR_DATABASE) == ""
+    assert read_traces(small_city, DR_DATABASE) == ""
 
 
 @pytest.mark.parametrize("fault", ["stop-service", "freeze-service", "stop-server"])
 @pytest.mark.usefixtures("injector")
-def test_lab_injector_has_the_same_service_and_server_faults(stage: DeployedCity, fault: str) -> None:
+def test_lab_injector_has_the_same_service_and_server_faults(small_city: DeployedCity, fault: str) -> None:
     """The scenarios run in a lab too."""
-    lab = LabInjector(stage.cloud, stage.layout)
+    lab = LabInjector(small_city.cloud, small_city.layout)
     lab.inject(fault, "host", DNS)
     try:
-        assert lab.is_off(DNS) if fault == "stop-server" else "pdns" in read_traces(stage, DNS, "pdns")
+        assert lab.is_off(DNS) if fault == "stop-server" else "pdns" in read_traces(small_city, DNS, "pdns")
     finally:
         lab.heal(fault, "host", DNS)

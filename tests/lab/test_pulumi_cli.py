@@ -42,7 +42,7 @@ pytestmark = [
 
 
 @pytest.fixture
-def yard(testcity: TestCity, tmp_path: Path) -> Iterator[SingleSiteDeployment]:
+def single_site(testcity: TestCity, tmp_path: Path) -> Iterator[SingleSiteDeployment]:
     made = SingleSiteDeployment(tmp_path, testcity.clouds_yaml, testcity.cloud, active_sites(testcity.cloud)[0])
     try:
         yield made
@@ -55,58 +55,59 @@ def but_defaults(found: census.Census) -> census.Census:
     return {kind: [name for name in names if "/default" not in name] for kind, names in found.items()}
 
 
-def wanted(yard: SingleSiteDeployment, testcity: TestCity, **more: str) -> town.Topology:
+def wanted(single_site: SingleSiteDeployment, testcity: TestCity, **more: str) -> town.Topology:
     """Return a topology of one department with servers, volumes and floating addresses, and more of some template."""
     departments = {"c-desk": town.department("pair", "high")}
     departments |= {name.replace("_", "-"): town.department(template) for name, template in more.items()}
-    return town.topology(NAME, testcity.cloud, (yard.site,), departments)
+    return town.topology(NAME, testcity.cloud, (single_site.site,), departments)
 
 
-def test_cli_builds_what_the_embedded_engine_builds(yard: SingleSiteDeployment, testcity: TestCity) -> None:
+def test_cli_builds_what_the_embedded_engine_builds(single_site: SingleSiteDeployment, testcity: TestCity) -> None:
     """According to the OpenStack API, both engines create the same resources; a second run changes nothing."""
-    content = wanted(yard, testcity)
-    built = yard.deploy(content, *ENGINE, "--json").document
-    by_cli = yard.census()
-    again = yard.deploy(content, "--refresh", "--json").document
-    yard.destroy()
-    gone = yard.census()
-    yard.deploy(content, "--engine", "embedded")
+    content = wanted(single_site, testcity)
+    built = single_site.deploy(content, *ENGINE, "--json").document
+    by_cli = single_site.census()
+    again = single_site.deploy(content, "--refresh", "--json").document
+    single_site.destroy()
+    gone = single_site.census()
+    single_site.deploy(content, "--engine", "embedded")
 
     assert built["errors"] == []
-    assert census.differences(but_defaults(by_cli), but_defaults(yard.census())) == []
+    assert census.differences(but_defaults(by_cli), but_defaults(single_site.census())) == []
     assert [change for row in again["stacks"] for change in row.get("changes", ())] == []
     assert not any(but_defaults(gone)[kind] for kind in census.UNIQUE)
 
 
 def test_state_moves_between_the_engines_unchanged(
-    yard: SingleSiteDeployment, testcity: TestCity, tmp_path: Path
+    single_site: SingleSiteDeployment, testcity: TestCity, tmp_path: Path
 ) -> None:
     """Each engine finds nothing to change in what the other built."""
-    yard.deploy(wanted(yard, testcity))
-    before = yard.census()
+    single_site.deploy(wanted(single_site, testcity))
+    before = single_site.census()
     for engine in ("pulumi", "embedded"):
         for shard in ("foundation", "c-desk"):
-            stack = f"{NAME}.{yard.site}.{shard}"
+            stack = f"{NAME}.{single_site.site}.{shard}"
             file = tmp_path / f"{stack}.{engine}.json"
-            file.write_text(yard.govcloud.run("state", "export", stack).out, encoding="utf-8")
-            yard.govcloud.run("state", "import", stack, file, "--engine", engine, "--yes")
-        moved = yard.deploy(wanted(yard, testcity), "--json").document
+            file.write_text(single_site.govcloud.run("state", "export", stack).out, encoding="utf-8")
+            single_site.govcloud.run("state", "import", stack, file, "--engine", engine, "--yes")
+        moved = single_site.deploy(wanted(single_site, testcity), "--json").document
         assert moved["errors"] == []
-        assert census.differences(before, yard.census()) == []
+        assert census.differences(before, single_site.census()) == []
         assert {
-            row["engine"] for row in yard.govcloud.run("state", "list", yard.path, "--json").document["stacks"]
+            row["engine"]
+            for row in single_site.govcloud.run("state", "list", single_site.path, "--json").document["stacks"]
         } == {engine}
 
 
-def test_cli_deletes_data_only_with_delete_option(yard: SingleSiteDeployment, testcity: TestCity) -> None:
+def test_cli_deletes_data_only_with_delete_option(single_site: SingleSiteDeployment, testcity: TestCity) -> None:
     """Removing a department is refused with exit code 4 until --delete names it."""
-    yard.deploy(wanted(yard, testcity, c_gone="plain"), *ENGINE)
-    before = yard.census()
+    single_site.deploy(wanted(single_site, testcity, c_gone="plain"), *ENGINE)
+    before = single_site.census()
 
-    refused = yard.deploy(wanted(yard, testcity), expect=4)
-    kept = yard.census()
-    yard.deploy(wanted(yard, testcity), "--delete", f"{NAME}.{yard.site}.c-gone")
+    refused = single_site.deploy(wanted(single_site, testcity), expect=4)
+    kept = single_site.census()
+    single_site.deploy(wanted(single_site, testcity), "--delete", f"{NAME}.{single_site.site}.c-gone")
 
-    assert f"{NAME}.{yard.site}.c-gone" in refused.out + refused.err
+    assert f"{NAME}.{single_site.site}.c-gone" in refused.out + refused.err
     assert census.differences(before, kept) == []
-    assert "c-gone" not in yard.census()["projects"]
+    assert "c-gone" not in single_site.census()["projects"]

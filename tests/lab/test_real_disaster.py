@@ -26,7 +26,7 @@ from lab.layout import resolve_layout
 from tests.lab.command import CommandResult
 from tests.lab.disaster import TABLE, Machine, SqlClient, list_printed_commands, list_wide_lines
 from tests.lab.serve.approvers import create_approvers
-from tests.lab.serve.deployed_city import STAGE, DeployedCity, deployed
+from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity, deployed
 from tests.lab.serve.on_call import without_lab
 from tests.lab.single_site import LAB
 from tests.soak.mysql_city import MysqlCity
@@ -34,7 +34,7 @@ from topology.load import load_cloud
 
 pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(3600)]
 
-TOPOLOGIES = {"postgresql": STAGE, "mysql": MysqlCity.DEFAULT_TOPOLOGY}
+TOPOLOGIES = {"postgresql": SMALL_CITY, "mysql": MysqlCity.DEFAULT_TOPOLOGY}
 REPLICATED, UNREPLICATED, AT_DR = range(100), range(100, 130), range(200, 250)
 REMOVED = "wu.lei"
 ROUTING = timedelta(seconds=30)

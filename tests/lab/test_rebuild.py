@@ -18,50 +18,57 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1200)]
 HOSTS = (*CITY, DR)
 
 
-def lose_all_copies(hall: DeployedCity, leader: str, damage: str) -> None:
+def lose_all_copies(demo_city: DeployedCity, leader: str, damage: str) -> None:
     """Everything that was written is in the archive by then."""
-    sql(hall, leader, "SELECT txid_current()", "SELECT pg_switch_wal()")
+    sql(demo_city, leader, "SELECT txid_current()", "SELECT pg_switch_wal()")
     waiting = "find /var/lib/postgresql/*/main /var/lib/postgresql/archive-queue -name '*.ready' -o -path '*queue/*/0*'"
-    until("archived", lambda: not shell(hall, leader, "sh", "-c", f"{waiting}; :"))
+    until("archived", lambda: not shell(demo_city, leader, "sh", "-c", f"{waiting}; :"))
     for host in sorted(HOSTS, key=lambda host: host == leader):
-        shell(hall, host, "sh", "-c", f"systemctl stop patroni; cd /var/lib/postgresql/*/main && {damage}")
+        shell(demo_city, host, "sh", "-c", f"systemctl stop patroni; cd /var/lib/postgresql/*/main && {damage}")
 
 
-def assert_whole(hall: DeployedCity, rows: str) -> None:
-    assert [sql(hall, host, COUNT) for host in HOSTS] == [rows] * 3
-    until("a healthy status", lambda: hall.govcloud.run("status", hall.path, expect=None).code == 0)
-    assert len(hall.govcloud.run("restore", hall.path, "--rehearse", "--json").document["copies"]) == 2
+def assert_whole(demo_city: DeployedCity, rows: str) -> None:
+    assert [sql(demo_city, host, COUNT) for host in HOSTS] == [rows] * 3
+    until("a healthy status", lambda: demo_city.govcloud.run("status", demo_city.path, expect=None).code == 0)
+    assert len(demo_city.govcloud.run("restore", demo_city.path, "--rehearse", "--json").document["copies"]) == 2
 
 
-def test_emptied_volumes_are_rebuilt_after_a_kill(hall: DeployedCity, primary: str) -> None:
+def test_emptied_volumes_are_rebuilt_after_a_kill(demo_city: DeployedCity, primary: str) -> None:
     """It is refused while a member runs. The new timeline is archived, so it can be restored too."""
-    words = ("restore", hall.path, "--rebuild", "--yes", "--json")
-    assert "still running" in hall.govcloud.run(*words, expect=4).err
-    lose_all_copies(hall, primary, "find . -mindepth 1 -delete")
+    words = ("restore", demo_city.path, "--rebuild", "--yes", "--json")
+    assert "still running" in demo_city.govcloud.run(*words, expect=4).err
+    lose_all_copies(demo_city, primary, "find . -mindepth 1 -delete")
     for last_words in ("stopping all cluster members", "starting as primary"):
-        started = hall.govcloud.start(*words)
+        started = demo_city.govcloud.start(*words)
         started.wait_for_stderr(last_words)
         time.sleep(0 if "stopping" in last_words else 3)
         started.signal(signal.SIGKILL)
         started.wait()
-    until("a primary", lambda: '"role": "primary"' in hall.govcloud.run("status", hall.path, "--json", expect=None).out)
+    until(
+        "a primary",
+        lambda: '"role": "primary"' in demo_city.govcloud.run("status", demo_city.path, "--json", expect=None).out,
+    )
 
-    hall.govcloud.run(*words)
+    demo_city.govcloud.run(*words)
 
-    assert_whole(hall, "100000")
+    assert_whole(demo_city, "100000")
 
 
-def test_damaged_data_is_kept_and_rebuild_needs_approval(hall: DeployedCity, primary: str, tmp_path) -> None:
+def test_damaged_data_is_kept_and_rebuild_needs_approval(demo_city: DeployedCity, primary: str, tmp_path) -> None:
     """The database is rebuilt to a point in time before rows were deleted."""
-    at = sql(hall, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
-    lose_all_copies(hall, primary, "echo damaged >global/pg_control")
-    words = ("restore", hall.path, "--rebuild", "--at", at, "--yes", "--json")
-    plan = hall.govcloud.run(*words, expect=4).document["plan_sha256"]
-    key, signed = create_approvers(tmp_path, hall.path, ["li.na"])["li.na"], tmp_path / "signed"
-    hall.govcloud.run("drill", "approve", hall.path, "--plan", plan, "--as", "li.na", "--key", key, "--to", signed)
+    at = sql(demo_city, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
+    lose_all_copies(demo_city, primary, "echo damaged >global/pg_control")
+    words = ("restore", demo_city.path, "--rebuild", "--at", at, "--yes", "--json")
+    plan = demo_city.govcloud.run(*words, expect=4).document["plan_sha256"]
+    key, signed = create_approvers(tmp_path, demo_city.path, ["li.na"])["li.na"], tmp_path / "signed"
+    demo_city.govcloud.run(
+        "drill", "approve", demo_city.path, "--plan", plan, "--as", "li.na", "--key", key, "--to", signed
+    )
 
-    kept = hall.govcloud.run(*words, "--approval", signed).document["changes"][0]["kept"]
+    kept = demo_city.govcloud.run(*words, "--approval", signed).document["changes"][0]["kept"]
 
     places = dict(one.split(":") for one in kept)
-    assert [shell(hall, host, "cat", f"{places[host]}/main/global/pg_control") for host in HOSTS] == ["damaged"] * 3
-    assert_whole(hall, "100000")
+    assert [shell(demo_city, host, "cat", f"{places[host]}/main/global/pg_control") for host in HOSTS] == [
+        "damaged"
+    ] * 3
+    assert_whole(demo_city, "100000")

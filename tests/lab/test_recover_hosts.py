@@ -18,12 +18,12 @@ LIMIT_S, NOTICE_S = 600.0, 60.0
 
 
 @pytest.fixture
-def city(stage: DeployedCity, request: pytest.FixtureRequest) -> Iterator[DeployedCity]:
+def city(small_city: DeployedCity, request: pytest.FixtureRequest) -> Iterator[DeployedCity]:
     """The shared city; a test that fails does not leave it broken for the next."""
     failed = request.session.testsfailed
-    yield stage
+    yield small_city
     if request.session.testsfailed > failed:
-        stage.govcloud.run("recover", stage.path, "--yes", expect=None, limit=LIMIT_S)
+        small_city.govcloud.run("recover", small_city.path, "--yes", expect=None, limit=LIMIT_S)
 
 
 def recover(city: DeployedCity, option: str, code: int) -> dict[str, Any]:

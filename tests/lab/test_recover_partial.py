@@ -18,8 +18,8 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1500)]
 
 
 @pytest.fixture
-def pair(stage: DeployedCity) -> Iterator[DatabasePair]:
-    with open_database_pair(stage) as opened:
+def pair(small_city: DeployedCity) -> Iterator[DatabasePair]:
+    with open_database_pair(small_city) as opened:
         yield opened
 
 

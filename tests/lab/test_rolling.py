@@ -15,7 +15,7 @@ from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
 from dr_drills.workloads.workload_runner import WorkloadRunner
-from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity, deployed
+from tests.lab.serve.deployed_city import DEPLOY_SECONDS, SMALL_CITY, DeployedCity, deployed
 from tests.lab.serve.year import YearCity
 from tests.lab.single_site import LAB
 from tests.lab.test_restore import until
@@ -33,7 +33,9 @@ HZ = 10.0
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     """The city for drills, with the application, and thus a writer, at both active sites."""
     source = tmp_path_factory.mktemp("source") / "city.yaml"
-    text = STAGE.read_text(encoding="utf-8").replace("    placement: {south: 1", "    placement: {north: 1, south: 1")
+    text = SMALL_CITY.read_text(encoding="utf-8").replace(
+        "    placement: {south: 1", "    placement: {north: 1, south: 1"
+    )
     source.write_text(text.replace("kind: postgresql", f"kind: postgresql, {FLAVOR}"), encoding="utf-8")
     with deployed(DeployedCity(tmp_path_factory.mktemp("rolling"), source)) as made:
         yield made

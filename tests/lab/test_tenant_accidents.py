@@ -1,6 +1,6 @@
 """How long each accident of one department pauses the logins and writes of another, on a deployed cloud.
 
-It uses the running lab that GOVCLOUD_TEST_TOPOLOGY names, or else the stage. `pytest -s` prints the pauses.
+It uses the running lab that GOVCLOUD_TEST_TOPOLOGY names, or else the small city. `pytest -s` prints the pauses.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ if os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
 else:
 
     @pytest.fixture(scope="module", name="city")
-    def attach_stage(stage: DeployedCity) -> Iterator[LabCity]:
-        with open_city(stage.path, stage.govcloud.environ) as city:
+    def attach_stage(small_city: DeployedCity) -> Iterator[LabCity]:
+        with open_city(small_city.path, small_city.govcloud.environ) as city:
             yield city
 
 

@@ -33,25 +33,25 @@ FIND_LEFTOVERS = ("find", "/run", "/dev/shm", "/tmp", "-user", ACCOUNT)
 
 
 @pytest.fixture(scope="module")
-def city(stage: DeployedCity) -> DeployedCity:
+def city(small_city: DeployedCity) -> DeployedCity:
     """The shared city with a monitoring server, which knows of the scheduled drill `tabletop`.
 
     The server stays, so the tests that use it are marked `last`.
     """
-    if "watch" not in stage.path.read_text(encoding="utf-8"):
-        with stage.edit() as data:
+    if "watch" not in small_city.path.read_text(encoding="utf-8"):
+        with small_city.edit() as data:
             data["services"]["watch"], data["drills"] = WATCH, {"tabletop": TABLETOP}
-        stage.govcloud.run("bundle", stage.path, limit=DEPLOY_SECONDS)
-        stage.govcloud.run("deploy", stage.path, "--yes", limit=DEPLOY_SECONDS)
-    return DeployedCity(stage.folder, stage.source)
+        small_city.govcloud.run("bundle", small_city.path, limit=DEPLOY_SECONDS)
+        small_city.govcloud.run("deploy", small_city.path, "--yes", limit=DEPLOY_SECONDS)
+    return DeployedCity(small_city.folder, small_city.source)
 
 
 @pytest.fixture
-def controller(request: pytest.FixtureRequest, stage: DeployedCity, tmp_path: Path) -> Iterator[TimerController]:
+def controller(request: pytest.FixtureRequest, small_city: DeployedCity, tmp_path: Path) -> Iterator[TimerController]:
     """A controller with a copy of the state, which is taken after any monitoring server has been added."""
     if "city" in request.fixturenames:
         request.getfixturevalue("city")
-    with boot_controller(stage, tmp_path) as booted:
+    with boot_controller(small_city, tmp_path) as booted:
         yield booted
 
 
@@ -106,10 +106,10 @@ def stop_during_fault(controller: TimerController, unit: str) -> None:
 
 
 def test_timer_runs_a_site_loss_on_production_as_an_ordinary_account(
-    stage: DeployedCity, controller: TimerController
+    small_city: DeployedCity, controller: TimerController
 ) -> None:
     """No key stays on the controller, and the coverage on another machine counts the pass."""
-    _, unit = fire_site_loss(stage, controller, is_permitted=True)
+    _, unit = fire_site_loss(small_city, controller, is_permitted=True)
     assert wait_until(lambda: has_ended(controller, unit), 600, 2)
 
     assert controller.read_property(unit, "Result") == "success", controller.read_log(unit)
@@ -118,21 +118,21 @@ def test_timer_runs_a_site_loss_on_production_as_an_ordinary_account(
     assert (report["operator"], report["host"]) == (ACCOUNT, HOST_NAME)
     assert {path.stat().st_uid for path in controller.files.rglob("*")} == {UID}
     assert not controller.run(*FIND_LEFTOVERS)
-    document = stage.govcloud.run("drill", "list", stage.path, "--json").document
+    document = small_city.govcloud.run("drill", "list", small_city.path, "--json").document
     coverage = {one["name"]: one["failures"]["site"] for one in document["coverage"]}
     for subject in ("records", THIRD_PARTY_APPLICATION):
         assert (coverage[subject]["production"]["run"], coverage[subject]["current"]) == (report["run"], True)
 
 
-def test_unit_that_is_stopped_heals_its_fault(stage: DeployedCity, controller: TimerController) -> None:
+def test_unit_that_is_stopped_heals_its_fault(small_city: DeployedCity, controller: TimerController) -> None:
     """The same happens when the controller shuts down or the unit reaches its time limit."""
-    name, unit = fire_site_loss(stage, controller, is_permitted=True)
+    name, unit = fire_site_loss(small_city, controller, is_permitted=True)
     stop_during_fault(controller, unit)
 
     assert [fault["healed"] for fault in read_report(controller)["faults"]] == [True], controller.read_log(unit)
-    (run,) = read_scheduled_runs(StateDirectory(controller.files / ".govcloud", stage.cloud.name))
+    (run,) = read_scheduled_runs(StateDirectory(controller.files / ".govcloud", small_city.cloud.name))
     assert (run.drill, run.outcome, run.code) == (name, "failed", "interrupted")
-    stage.wait_until_healthy(RECOVERY_LIMIT_S)
+    small_city.wait_until_healthy(RECOVERY_LIMIT_S)
 
 
 @pytest.mark.last

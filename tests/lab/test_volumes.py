@@ -13,7 +13,7 @@ from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
 from dr_drills.workloads.workload_runner import WorkloadRunner
-from tests.lab.serve.deployed_city import DEPLOY_SECONDS, STAGE, DeployedCity, deployed
+from tests.lab.serve.deployed_city import DEPLOY_SECONDS, SMALL_CITY, DeployedCity, deployed
 from tests.lab.single_site import LAB
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(1800)]
@@ -30,9 +30,9 @@ HZ = 10.0
 
 @pytest.fixture(scope="module")
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
-    """The stage cloud, deployed without its volumes."""
+    """The small city, deployed without its volumes."""
     source = tmp_path_factory.mktemp("source") / "city.yaml"
-    source.write_text(STAGE.read_text(encoding="utf-8").replace(VOLUME, ""), encoding="utf-8")
+    source.write_text(SMALL_CITY.read_text(encoding="utf-8").replace(VOLUME, ""), encoding="utf-8")
     with deployed(DeployedCity(tmp_path_factory.mktemp("volumes"), source)) as made:
         yield made
 
@@ -48,7 +48,7 @@ def list_data_devices(city: DeployedCity) -> set[str]:
 
 def test_data_moves_to_new_volumes_under_a_writing_client(city: DeployedCity, tmp_path: Path) -> None:
     """The data moves only on request; no row is lost, and the service stays up during the copy."""
-    city.path.write_text(STAGE.read_text(encoding="utf-8"), encoding="utf-8")
+    city.path.write_text(SMALL_CITY.read_text(encoding="utf-8"), encoding="utf-8")
     city.govcloud.start("deploy", city.path, "--yes").wait(DEPLOY_SECONDS)
     assert "/dev/vdb" not in list_data_devices(city)
     hosts = city.govcloud.run("status", city.path, "--json").document["things"]["hosts"]["hosts"]["facts"]

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from jinja2 import Environment
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "etcd" / "templates" / "etcdctl.j2"
 TLS = ["--cacert=/etc/govcloud/tls/ca.crt", "--cert=/etc/govcloud/tls/host.crt", "--key=/etc/govcloud/tls/host.key"]

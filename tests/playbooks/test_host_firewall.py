@@ -13,8 +13,8 @@ import pytest
 from jinja2 import Environment
 
 from inventories.derive import derive_inventory
-from tests.house.sources import ROOT
 from tests.inventories import application_clouds, clouds
+from tests.repository.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "base" / "templates" / "nftables.conf.j2"
 HOSTS = application_clouds.hosts(watch=clouds.service("monitoring"))

@@ -139,5 +139,5 @@ def open_city(
         if topology:
             yield kind(topology.absolute(), environ, Path(name))
             return
-        with deployed(DeployedCity(Path(name), kind.DEFAULT_TOPOLOGY)) as hall:
-            yield kind(hall.path, hall.govcloud.environ, Path(name))
+        with deployed(DeployedCity(Path(name), kind.DEFAULT_TOPOLOGY)) as city:
+            yield kind(city.path, city.govcloud.environ, Path(name))

@@ -17,7 +17,7 @@ from inventories.certificates import create_ca, issue_certificate
 from tests.browser import open_page, run_dashboard
 from tests.dr_drills import city
 from tests.dr_drills.evidence.report.folders import good_run
-from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity
 
 MARKUP = '<img src=x onerror="alert(1)">{{ 7 * 7 }}'
 
@@ -34,7 +34,7 @@ def send(monitor, *paths, method="GET"):
 @pytest.fixture
 def undeployed(tmp_path):
     """A topology without credentials, so that the dashboard contacts nothing."""
-    (made := DeployedCity(tmp_path, STAGE)).copy_topology()
+    (made := DeployedCity(tmp_path, SMALL_CITY)).copy_topology()
     (tmp_path / "clouds.yaml").write_text("clouds: {}\n")
     return made
 

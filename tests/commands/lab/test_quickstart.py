@@ -11,7 +11,7 @@ import pytest
 from commands.lab.quickstart import NAME, Progress
 from govcloud.console import Console
 from govcloud.errors import OutsideFailed
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.derived.timings import has_fast_failover
 from topology.editing.init import write_template
 from topology.load import load_cloud

@@ -27,15 +27,15 @@ from tests.dr_drills.faults.simulated_host import SimulatedHost
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 
-STAGE = Path(__file__).parents[2] / "lab/serve/stage.yaml"
+SMALL_CITY = Path(__file__).parents[2] / "lab/serve/small_city.yaml"
 SITE_CUT, DATABASE, DNS = ActiveFault("cut", "site", "south"), "records-south-1", "entrance-south-1"
 SERVER_STOP = ActiveFault("stop-server", "host", DNS)
 
 
 @cache
 def load_targets() -> FaultTargets:
-    cloud = load_cloud(STAGE)
-    registry = build_host_registry(cloud, load_address_plan(cloud, STAGE))
+    cloud = load_cloud(SMALL_CITY)
+    registry = build_host_registry(cloud, load_address_plan(cloud, SMALL_CITY))
     return FaultTargets(cloud, build_fleet(registry), site_networks(registry))
 
 

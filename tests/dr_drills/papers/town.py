@@ -24,7 +24,7 @@ from tests.dr_drills.evidence.report.folders import encode_attempts, write_run
 from tests.dr_drills.evidence.report.runs import CLIENTS, START, Builder, attempts, measured, site_lost
 
 NAME = "papertown"
-STAGE = Path(__file__).parents[2] / "lab" / "serve" / "stage.yaml"
+SMALL_CITY = Path(__file__).parents[2] / "lab" / "serve" / "small_city.yaml"
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
 RUN = "site-network-loss-20261122T020000Z"
 TEST_RUN = "test-failover-20261122T020000Z"
@@ -51,7 +51,7 @@ class Town:
 
     def declare(self, **keys: Any) -> None:
         """Write the topology, with `keys` in place of its top-level keys."""
-        topology = yaml.safe_load(STAGE.read_text(encoding="utf-8"))
+        topology = yaml.safe_load(SMALL_CITY.read_text(encoding="utf-8"))
         for name in ("records", "files", "permits"):
             topology["services"][name]["drills"] = dict(CONSENT)
         office = {"title": {"zh": "数据局", "en": "Data Bureau"}, "evidence": (self.root / "archive").as_uri()}

@@ -6,7 +6,7 @@ import re
 
 from health.preflight.checks.operator_access import TRIAL_CHECKS
 from health.preflight.registry import CHECKS, QUICK_CHECKS
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 PAGE = ROOT / "docs/how-to/deploy.md"
 HEAD = "| Check | Subject | Requirement | Runs before every deployment |\n| --- | --- | --- | --- |\n"

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from health.preflight.trial import build_trial_topology
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.load import load_cloud, read
 
 QUANZHOU = ROOT / "topology" / "quanzhou.yaml"

@@ -34,10 +34,10 @@ from topology.load import load_cloud
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
-STAGE = Path(__file__).parent / "stage.yaml"
+SMALL_CITY = Path(__file__).parent / "small_city.yaml"
 """The smaller one, for rehearsals."""
 THIRD_PARTY_APPLICATION = "network-office-zones"
-"""The managed application that the fixture `stage` adds to STAGE."""
+"""The managed application that the fixture `small_city` adds to SMALL_CITY."""
 THIRD_PARTY_FOLDER = "/srv/zones/exports"
 SCENARIOS = Path(scenarios.__file__).parent
 DEPLOY_SECONDS = 1800.0

@@ -28,9 +28,9 @@ from playbooks.controller.bundle.recipe import read_bundle_recipe
 from tests.lab.command import CommandResult
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.citizen import Citizen
-from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity
 
-YEAR = STAGE.with_name("year.yaml")
+YEAR = SMALL_CITY.with_name("year.yaml")
 SECONDS = 2400.0
 
 

@@ -12,7 +12,7 @@ from inventories.hosts import HostRegistry, build_host_registry
 from topology.addressing.addresses import plan_addresses
 from topology.model import Cloud
 
-STAGE = Path(__file__).parents[2] / "lab" / "serve" / "stage.yaml"
+SMALL_CITY = Path(__file__).parents[2] / "lab" / "serve" / "small_city.yaml"
 PORTAL, LOGIN, FORMS, LEGACY = "health-portal", "police-login", "police-forms", "police-legacy"
 
 
@@ -23,7 +23,7 @@ def describe_application(needs: dict[str, Any], **more: Any) -> dict[str, Any]:
 
 def build_registry(edit: Callable[[dict[str, Any]], object] = lambda _: None) -> HostRegistry:
     """Return the hosts of the cloud. The portal allows the test and needs the login; the legacy one is self-managed."""
-    document = yaml.safe_load(STAGE.read_text(encoding="utf-8"))
+    document = yaml.safe_load(SMALL_CITY.read_text(encoding="utf-8"))
     database, quota = {"database": "records"}, {"vcpus": 16, "ram_gb": 32, "disk_gb": 256}
     portal = describe_application(
         {"db": database, "scans": {"bucket": "files"}, "key": {"secret": "generated"}, "sso": {"application": LOGIN}},

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from operations.live.monitor import CloudMonitor
-from tests.lab.serve.deployed_city import STAGE, DeployedCity
+from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity
 
 
 def test_invalid_edit_keeps_the_last_topology_until_it_is_corrected(tmp_path, monkeypatch):
     """The failed reading does not make the old value look newer."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    (city := DeployedCity(tmp_path, STAGE)).copy_topology()
+    (city := DeployedCity(tmp_path, SMALL_CITY)).copy_topology()
     monitor, text = CloudMonitor(city.path), city.path.read_text()
     began_at = monitor.topology._began_at
 

@@ -19,9 +19,9 @@ from playbooks.controller.host_package import (
     build_standalone_program,
     list_needed_modules,
 )
-from tests.house.rules import KNOWN
-from tests.house.sources import ROOT, tracked
-from tests.house.test_imports import imported
+from tests.repository.rules import KNOWN
+from tests.repository.sources import ROOT, tracked
+from tests.repository.test_imports import imported
 
 DEBIAN_LIBRARIES = {"applications": ("jinja2", "psycopg", "pymysql"), "mysql": ("pymysql",), "redis": ("redis",)}
 

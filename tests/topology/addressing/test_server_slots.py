@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from govcloud.errors import TopologyInvalid
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from tests.stacks import small
 from topology.addressing.addresses import plan_addresses
 from topology.addressing.ledger_text import parse_ledger, render_ledger

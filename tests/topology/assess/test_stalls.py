@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.assess.assessment import assess_cloud
 from topology.assess.document import serialize_assessment
 from topology.assess.summary import summarize_assessment
@@ -25,7 +25,9 @@ def test_stall_needs_a_synchronous_standby_but_no_failover_agent(
     tmp_path: Path, old: str, new: str, grade: str, seconds: int | None
 ) -> None:
     """An asynchronous database survives the loss of its primary's host by itself, but not a stall."""
-    text = (ROOT / "tests/lab/serve/stage.yaml").read_text().replace("rpo: 0s, gbt20988: 6", "rpo: 60s, gbt20988: 5")
+    text = (
+        (ROOT / "tests/lab/serve/small_city.yaml").read_text().replace("rpo: 0s, gbt20988: 6", "rpo: 60s, gbt20988: 5")
+    )
     assert old in text
     (tmp_path / "images").symlink_to(ROOT / "topology/images")
     (tmp_path / "city.yaml").write_text(text.replace(old, new))

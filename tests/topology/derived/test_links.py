@@ -7,7 +7,7 @@ from functools import cache
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from topology.derived.links import link_names
 from topology.load import load_cloud
 from topology.model import Cloud, Link

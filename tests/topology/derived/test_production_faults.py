@@ -35,7 +35,7 @@ ALTERNATIVES = {
 
 @pytest.fixture(scope="module")
 def cloud() -> Cloud:
-    return load_cloud(Path(__file__).parents[2] / "lab/serve/stage.yaml")
+    return load_cloud(Path(__file__).parents[2] / "lab/serve/small_city.yaml")
 
 
 def test_scenario_tables_match_the_scenario_files() -> None:

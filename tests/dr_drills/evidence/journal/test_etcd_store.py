@@ -33,7 +33,7 @@ from health.probes.etcd import encode_base64
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.journal.conftest import ADDRESSES, TTL_S, Trio
 from tests.dr_drills.evidence.journal.test_verify import build_chain
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 pytestmark = pytest.mark.slow
 

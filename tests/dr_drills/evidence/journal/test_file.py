@@ -20,7 +20,7 @@ from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.journal.destination import FolderDestination
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 KILLED_CONTROLLER = """
 import os, sys

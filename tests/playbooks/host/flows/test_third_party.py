@@ -7,8 +7,8 @@ import gzip
 import pytest
 
 from playbooks.host.flows.migration import open_migration
-from tests.house.sources import ROOT
 from tests.playbooks.host.flows.conftest import build_wave, create_database, dump_database
+from tests.repository.sources import ROOT
 
 pytestmark = pytest.mark.slow
 SCHEMAS = ROOT / ".venv/tools/schemas"

@@ -19,9 +19,9 @@ from jinja2 import Environment, StrictUndefined
 from inventories.derive import derive_inventory
 from tests.dr_drills.failover.actions.conftest import LOOPBACK, build_member_command
 from tests.dr_drills.pretence import AUTHORITY, certified
-from tests.house.sources import ROOT
 from tests.inventories import clouds
 from tests.ports import free_port
+from tests.repository.sources import ROOT
 
 ROLE = ROOT / "playbooks" / "roles" / "etcd"
 HOSTS = clouds.hosts(watch=clouds.service("monitoring"))

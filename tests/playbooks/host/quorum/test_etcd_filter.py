@@ -23,7 +23,6 @@ from playbooks.host.etcd import Transaction
 from playbooks.host.failover.agent import Observer, Reachability
 from playbooks.host.failover.lease import Member
 from tests.dr_drills.pretence import AUTHORITY
-from tests.house.sources import ROOT
 from tests.playbooks.host.quorum.etcd_filter_site import (
     HOSTS,
     LOOPBACK,
@@ -33,6 +32,7 @@ from tests.playbooks.host.quorum.etcd_filter_site import (
     run_filtered_etcd,
     wait_until,
 )
+from tests.repository.sources import ROOT
 
 pytestmark = pytest.mark.slow
 

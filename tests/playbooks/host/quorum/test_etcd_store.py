@@ -24,7 +24,7 @@ from operations.maintenance.etcd_space import reclaim_etcd_space
 from playbooks.host.etcd import EtcdUnavailable
 from playbooks.host.quorum import etcd_member
 from playbooks.host.quorum.etcd_member import Gateway, Member, Settings
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 TEMPLATE = ROOT / "playbooks" / "roles" / "etcd" / "templates" / "etcd.env.j2"
 MEMBERS = tuple(Member(f"m{number}", f"127.9.0.{number}") for number in range(1, 6))

@@ -12,7 +12,7 @@ import pytest
 
 from playbooks.host.setup import clock
 from playbooks.host.setup.clock import synchronise_clock
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 from tests.time_server import serve_time
 
 LOOPBACK = "127.0.0.1"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -10,8 +10,8 @@ import pytest
 
 from dr_drills.failover.drivers import load_driver_class
 from playbooks.controller.plays import read_plays
-from tests.house.rules import find_leaked_kinds
-from tests.house.sources import ROOT, Source
+from tests.repository.rules import find_leaked_kinds
+from tests.repository.sources import ROOT, Source
 from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.planning.plan import select_rules

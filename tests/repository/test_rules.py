@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from tests.house.rules import KNOWN, RULES, Rule
-from tests.house.sources import ROOT, Source, modules, tracked
+from tests.repository.rules import KNOWN, RULES, Rule
+from tests.repository.sources import ROOT, Source, modules, tracked
 
 HEAVY = ("ansible_runner", "grpc", "jinja2", "openstack", "pulumi", "pulumi_openstack", "keystoneauth1")
 LOADED = "import sys; import {}; print([name for name in {!r} if name in sys.modules])"

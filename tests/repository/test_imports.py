@@ -9,7 +9,7 @@ from graphlib import CycleError, TopologicalSorter
 
 import pytest
 
-from tests.house.sources import Source, modules
+from tests.repository.sources import Source, modules
 
 
 def dotted(source: Source) -> str:

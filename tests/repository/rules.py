@@ -7,7 +7,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from tests.house.sources import Source
+from tests.repository.sources import Source
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -155,7 +155,7 @@ def pattern(expression: str, *, only: str = "", spare: str = "") -> Callable[[So
     wanted = re.compile(expression)
 
     def find(source: Source) -> Iterator[str]:
-        if source.path.startswith("tests/house/") or not re.search(only, source.path):
+        if source.path.startswith("tests/repository/") or not re.search(only, source.path):
             return
         if spare and re.search(spare, source.path):
             return

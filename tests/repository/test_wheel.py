@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.house.sources import ROOT, listed
+from tests.repository.sources import ROOT, listed
 
 BIN = Path(sys.executable).parent
 SECONDS = 120

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from tests.house.sources import ROOT
+from tests.repository.sources import ROOT
 
 
 @pytest.mark.slow

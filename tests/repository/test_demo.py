@@ -7,7 +7,7 @@ import re
 import pytest
 
 from certificates.schema import LEDGER, STEPS
-from tests.house.sources import ROOT, Source, tracked
+from tests.repository.sources import ROOT, Source, tracked
 
 SCHEMA = " ".join((LEDGER, *(step.sql for step in STEPS)))
 TABLES = "|".join(re.findall(r"CREATE TABLE (?:IF NOT EXISTS )?(\w+)", SCHEMA))
