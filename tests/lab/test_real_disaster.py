@@ -75,7 +75,8 @@ class Disaster:
         for folder in (first.folder, self.signer.folder, *self.stores.values()):
             folder.mkdir()
         shutil.copytree(self.state_root, first.home)
-        shutil.copytree(self.source.parent / "images", first.folder / "images")
+        for folder in filter(Path.exists, map(self.source.with_name, ("images", "apps"))):
+            shutil.copytree(folder, first.folder / folder.name)
         for file in (self.source, self.source.with_suffix(".addresses.yaml")):
             shutil.copy(file, first.folder)
         shutil.copy(first.home / "passphrase", self.folder)
