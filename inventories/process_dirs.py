@@ -31,7 +31,7 @@ def process_dir_of(parent: Path, owner: int) -> Path:
     After that process has exited, the next govcloud command removes the directory.
     """
     clear_orphans(parent)
-    folder = parent / f"{PREFIX}{owner}-{_process_start_time(owner)}"
+    folder = parent / f"{PREFIX}{owner}-{read_process_start_time(owner)}"
     folder.mkdir(mode=0o700, exist_ok=True)
     return folder
 
@@ -42,7 +42,7 @@ def clear_orphans(parent: Path) -> None:
         key.unlink(missing_ok=True)
     for folder in parent.glob(f"{PREFIX}*"):
         owner, _, started = folder.name.removeprefix(PREFIX).partition("-")
-        if not owner.isdigit() or _process_start_time(int(owner)) != started:
+        if not owner.isdigit() or read_process_start_time(int(owner)) != started:
             remove_directory(folder)
 
 
@@ -52,10 +52,10 @@ def find_calling_process() -> int:
     This is the process group leader if that is another, live process, and otherwise the parent process.
     """
     leader = os.getpgrp()
-    return leader if leader != os.getpid() and _process_start_time(leader) else os.getppid()
+    return leader if leader != os.getpid() and read_process_start_time(leader) else os.getppid()
 
 
-def _process_start_time(process: int) -> str:
+def read_process_start_time(process: int) -> str:
     """Return a process's start time in clock ticks since boot; empty if it has exited."""
     try:
         stat_line = Path(f"/proc/{process}/stat").read_text(encoding="utf-8", errors="replace")

@@ -3,6 +3,7 @@
 - name: Create a restore point on each primary
   hosts: runs_backup
   become: true
+  gather_facts: false
   tasks:
     - name: Create a restore point and record the table checksums
       ansible.builtin.import_role:

@@ -1,9 +1,21 @@
 ---
-# Brings every host of the cloud to what the topology declares. Imported playbooks can be run alone;
-# a play may also be written here directly.
+# Brings every host of the cloud to what the topology declares. Each play is tagged with the name of its role, and
+# imported playbooks can be run alone. See docs/how-to/ansible.md.
 #
 # ansible-playbook runs the plays in this order. `govcloud deploy` runs the tracks of one stage at the same time, each
-# track in this order. A play without a stage runs after all plays above it.
+# track in this order. A play without a stage runs after all plays above it. It leaves out the stage `plain`.
+- name: Inventory
+  hosts: localhost
+  gather_facts: false
+  tags: [always]
+  vars: {govcloud_stage: plain}
+  tasks:
+    # By default, Ansible only warns about an inventory that fails, and then reports success.
+    - name: Require an inventory
+      ansible.builtin.assert:
+        that: groups.all | length > 0
+        fail_msg: The inventory has no hosts. Fix the error above, or add `-i {{ playbook_dir }}/inventory.py`.
+        quiet: true
 - name: Repository
   ansible.builtin.import_playbook: repository.yml
 - name: Base
@@ -40,6 +52,8 @@
 - name: First MySQL backup
   hosts: runs_mysql
   become: true
+  gather_facts: false
+  tags: [backup, mysql]
   vars: {govcloud_stage: services, govcloud_track: protection}
   tasks:
     - name: Back up
@@ -53,9 +67,21 @@
 - name: Monitoring
   hosts: runs_monitoring
   become: true
+  gather_facts: false
+  tags: [monitoring]
   vars: {govcloud_stage: services, govcloud_track: monitoring}
   roles: [monitoring]
 - name: Logs and metrics for monitoring
   hosts: runs_telemetry
   become: true
+  gather_facts: false
+  tags: [telemetry]
   roles: [telemetry]
+- name: Record the configured hosts
+  hosts: all
+  gather_facts: false
+  tags: [always]
+  vars: {govcloud_stage: plain}
+  tasks:
+    - name: Release the lock
+      govcloud_lock: {state: released, completed: true}

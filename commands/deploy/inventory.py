@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 def output_inventory(console: Console, path: Path, *, listing: bool, host: str | None, out: Path | None) -> None:
     """Print the Ansible inventory, or one host's variables, as JSON; or export addresses and SSH keys to `out`."""
-    from inventories.ansible import render_host_variables, render_script_inventory
+    from inventories.ansible import mark_unsafe, render_host_variables, render_script_inventory
     from inventories.loading import open_inventory
     from inventories.process_dirs import find_calling_process
     from playbooks.controller.find_bundle import find_bundle
@@ -41,6 +41,7 @@ def output_inventory(console: Console, path: Path, *, listing: bool, host: str |
     if host is None:
         _warn_unusable_jump_hosts(console, opened.ssh_targets.values())
         found = render_script_inventory(opened.inventory, opened.ssh_targets)
+        found["all"]["vars"] = {"govcloud_topology": mark_unsafe(str(path.absolute()))}
     elif host in opened.inventory.variables:
         found = render_host_variables(opened.inventory, opened.ssh_targets, host)
     else:

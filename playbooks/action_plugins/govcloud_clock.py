@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 import sys
 import time
@@ -10,18 +9,14 @@ from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
-from ansible.plugins.action import ActionBase
 
 # Ansible may be installed apart from govcloud.
 sys.path.append(str(Path(__file__).resolve().parents[2]))
+from playbooks.controller.action_base import GovcloudAction, read_argument_spec
 from playbooks.controller.host_package import build_standalone_program
 
 HOST_PROGRAM = build_standalone_program("setup.clock")
 MAX_SAMPLES = 3
-ARGUMENTS = {
-    "limit": {"type": "float", "required": True},
-    "servers": {"type": "list", "elements": "str", "default": []},
-}
 NOT_SYNCHRONISED_MESSAGE = (
     "the clock is at least {offset:+.0f} s off the controller's (limit {limit:g} s) and was not set, because"
     " {obstacle}. Correct the clock that is wrong ('chronyc makestep' or 'date -s'), then run this again"
@@ -32,23 +27,20 @@ STILL_WRONG_MESSAGE = (
 )
 
 
-class ActionModule(ActionBase):
-    """The `govcloud_clock` action: checks that a host's clock is within `limit` seconds of the controller's.
+class ActionModule(GovcloudAction):
+    ARGUMENTS = read_argument_spec(__file__)
 
-    A new host's wrong clock is set from one of the time `servers`. If the clock cannot be set, the task fails.
-    """
-
-    def run(self, tmp: Any = None, task_vars: Any = None) -> dict[str, Any]:
-        result: dict[str, Any] = super().run(tmp, task_vars)
-        _, arguments = self.validate_argument_spec(ARGUMENTS)
-        return result | self.correct_clock(arguments["limit"], arguments["servers"], dry=self._task.check_mode)
+    def act(self, arguments: dict[str, Any], _task_vars: Any) -> dict[str, Any]:
+        return self.correct_clock(arguments["limit"], arguments["servers"], dry=self._task.check_mode)
 
     def correct_clock(self, limit: float, servers: list[str], *, dry: bool) -> dict[str, Any]:
         """Measure the host's clock offset, set the clock if it exceeds `limit`, and return the Ansible task result."""
         offset = self._measure_offset(limit)
         if abs(offset) < limit:
             return {"changed": False}
-        outcome = {"obstacle": "this is a dry run"} if dry else self._synchronise(servers)
+        outcome = (
+            {"obstacle": "this is a dry run"} if dry else self.call_on_host(HOST_PROGRAM, "synchronise_clock", servers)
+        )
         if "obstacle" in outcome:
             return {"failed": True, "msg": NOT_SYNCHRONISED_MESSAGE.format(offset=offset, limit=limit, **outcome)}
         remaining = self._measure_offset(limit)
@@ -65,20 +57,14 @@ class ActionModule(ActionBase):
         lowest, highest = -math.inf, math.inf
         for _ in range(MAX_SAMPLES):
             before = time.time()
-            host_time = float(self._run_on_host("date +%s.%N", b"\n", as_root=False))
+            host_time = self._read_clock()
             lowest, highest = max(lowest, host_time - time.time()), min(highest, host_time - before)
             if lowest >= limit or highest <= -limit or (-limit < lowest and highest < limit):
                 break
         return lowest if lowest > 0 else min(highest, 0.0)
 
-    def _synchronise(self, servers: list[str]) -> dict[str, str]:
-        program = f"{HOST_PROGRAM}module.main(json.loads({json.dumps(servers)!r}))\n"
-        outcome: dict[str, str] = json.loads(self._run_on_host("/usr/bin/python3 -", program.encode(), as_root=True))
-        return outcome
-
-    def _run_on_host(self, command: str, stdin: bytes, *, as_root: bool) -> str:
-        """Return the last line of a command's output; a login script may print lines before it."""
-        process = self._low_level_execute_command(command, sudoable=as_root, in_data=stdin)
+    def _read_clock(self) -> float:
+        process = self._low_level_execute_command("date +%s.%N", sudoable=False, in_data=b"\n")
         if process["rc"]:
             raise AnsibleActionFail((process["stderr"] or process["stdout"]).strip())
-        return str(process["stdout"]).strip().rpartition("\n")[2]
+        return float(process["stdout"].split()[-1])  # A login script may print lines before it.

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
 from threading import Event
-from typing import Protocol
+from typing import Any, Protocol
 
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
@@ -140,7 +140,7 @@ class _ConfigurePass:
             if credentials:
                 data.save(self._loaded.home)
             return host_results(self._loaded, selection, RawRunResults({}, {}, frozenset()))
-        self._require_bundle(source)
+        require_bundle(self._loaded, source)
         self._confirm(selection)
         data.save(self._loaded.home)  # before any host can create the data
         refresh, note = self._options.refresh, self._terminal.note
@@ -195,11 +195,6 @@ class _ConfigurePass:
             self._share()
             self._stored_credentials = credentials
 
-    def _require_bundle(self, source: Path) -> None:
-        repositories = self._loaded.registry.of_kind("repository")
-        if any("repository_bundle" not in self._loaded.inventory.variables[host.name] for host in repositories):
-            raise bundle_missing_error(source)
-
     def _confirm(self, selection: HostSelection) -> None:
         if self._options.yes:
             return
@@ -227,11 +222,7 @@ class _ConfigurePass:
         self._store.put(self._entry(host, selection, HostConfigStatus.IN_PROGRESS) for host in hosts)
         passes = PlaySequence(
             render_static_inventory(self._loaded.inventory, self._loaded.ssh_targets),
-            {
-                **secret_variables(self._loaded.registry, credentials),
-                **ssh_variables(credentials.ssh_keys, self._loaded.deployed.keys.values()),
-                "disk_move": self._options.move_data,
-            },
+            build_secret_variables(self._loaded, credentials) | {"disk_move": self._options.move_data},
             self._loaded.folder,
             self.board,
             lambda host: self._store.put([self._entry(host, selection, HostConfigStatus.DONE)]),
@@ -248,6 +239,18 @@ class _ConfigurePass:
         now = datetime.now().astimezone().isoformat(timespec="seconds")
         digest = "" if host in self._options.again else selection.digests[host]
         return HostConfigRecord(host, self._loaded.deployed.servers[host], digest, standing, now)
+
+
+def require_bundle(loaded: LoadedInventory, source: Path) -> None:
+    repositories = loaded.registry.of_kind("repository")
+    if any("repository_bundle" not in loaded.inventory.variables[host.name] for host in repositories):
+        raise bundle_missing_error(source)
+
+
+def build_secret_variables(loaded: LoadedInventory, credentials: CloudSecrets) -> dict[str, Any]:
+    """Return the Ansible variables that the roles need besides the inventory."""
+    ssh_keys = ssh_variables(credentials.ssh_keys, loaded.deployed.keys.values())
+    return secret_variables(loaded.registry, credentials) | ssh_keys
 
 
 def _refuse_other_changes(selection: HostSelection, entries: Mapping[str, HostConfigRecord]) -> None:

@@ -49,11 +49,12 @@ class Play:
 
 
 def read_plays(site: Path = PLAYBOOKS_DIR / "site.yml") -> tuple[Play, ...]:
-    """Return every play that `site.yml` contains or imports, in order. Missing imported files are skipped."""
+    """Return the plays of `site.yml` that a deployment runs, in order. Missing imported files are skipped."""
     return tuple(
         replace(play, stage=place.get("govcloud_stage", ""), track=place.get("govcloud_track", ""))
         for entry in _load(site)
         for place in [entry.get("vars") or {}]
+        if place.get("govcloud_stage") != "plain"
         for play in _read_site_entry(site, entry)
     )
 

@@ -171,7 +171,7 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         return []
     changes: list[str] = []
     since = read_start_time()
-    if read_newest_mtime(UNIT, GUARD, PATRONI_VENV / "requirements.sha256") > since:
+    if read_newest_mtime(*list_restart_inputs()) > since:
         wait_for_other_nodes(node, standbys, timeout)
         changes += reload_if_changed(since) + switch_over(node, timeout)
         systemctl("restart", "patroni")
@@ -246,9 +246,17 @@ def read_start_time() -> int:
     return int(systemctl("show", "patroni", "--property=ExecMainStartTimestamp", "--value", "--timestamp=unix")[1:])
 
 
+def list_restart_inputs() -> list[Path]:
+    return [UNIT, GUARD, PATRONI_VENV / "requirements.sha256"]
+
+
+def needs_reload(since: int) -> bool:
+    """Return whether Patroni's configuration or certificate changed after its start (`since`) and its last reload."""
+    return read_newest_mtime(YAML, CERTIFICATE) > max(since, read_newest_mtime(RELOAD_MARKER))
+
+
 def reload_if_changed(since: int) -> list[str]:
-    """Reload Patroni if its configuration or certificate changed after its start (`since`) and its last reload."""
-    if read_newest_mtime(YAML, CERTIFICATE) <= max(since, read_newest_mtime(RELOAD_MARKER)):
+    if not needs_reload(since):
         return []
     systemctl("reload", "patroni")
     RELOAD_MARKER.touch()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import tempfile
 import zipfile
+from collections.abc import Sequence
 from hashlib import sha256
 from pathlib import Path
 
@@ -24,7 +25,7 @@ from playbooks.host.mysql.settings import (
     write_record,
 )
 from playbooks.host.paths import TLS
-from playbooks.host.setup.desired_state import hash_inputs
+from playbooks.host.setup.unit_inputs import PlannedFiles, hash_inputs
 
 STARTED_WITH, INITIALIZED_WITH = RUNTIME / "started-with.json", HOME / "initialized-with.json"
 
@@ -34,7 +35,7 @@ def install_program(settings: Settings) -> bool:
 
     A running server keeps its files, and takes the new ones at its next start.
     """
-    target = PROGRAM.with_name(f"mysql-{sha256(' '.join(settings.packages).encode()).hexdigest()[:12]}")
+    target = _locate_program(settings.packages)
     if PROGRAM.resolve() == target:
         return False
     shutil.rmtree(target, ignore_errors=True)
@@ -99,5 +100,16 @@ def needs_restart() -> bool:
     return bool(read_record(STARTED_WITH, "") != _hash_start_inputs())
 
 
-def _hash_start_inputs() -> str:
-    return f"{PROGRAM.resolve()} {hash_inputs([str(CONFIGURATION), str(TLS)])}"
+def predict_actions(planned: PlannedFiles, packages: Sequence[str]) -> list[str]:
+    """Return the restart that a real run would make, for Ansible's check mode."""
+    if _locate_program(packages) == PROGRAM.resolve() and read_record(STARTED_WITH, "") == _hash_start_inputs(planned):
+        return []
+    return ["restart MySQL, after a switchover if this is the primary"]
+
+
+def _locate_program(packages: Sequence[str]) -> Path:
+    return PROGRAM.with_name(f"mysql-{sha256(' '.join(packages).encode()).hexdigest()[:12]}")
+
+
+def _hash_start_inputs(planned: PlannedFiles | None = None) -> str:
+    return f"{PROGRAM.resolve()} {hash_inputs([str(CONFIGURATION), str(TLS)], planned)}"

@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from playbooks.host.etcd import QUORUM_READ, EtcdUnavailable, send_request
 from playbooks.host.paths import TLS
+from playbooks.host.setup.unit_inputs import PlannedFiles, describe_writes
 from playbooks.host.systemd import systemctl
 from playbooks.host.tls import create_tls_context
 
@@ -247,7 +248,7 @@ def compute_config_digest() -> str:
     hasher = hashlib.sha256()
     for path in CONFIG_FILES:
         hasher.update(hashlib.sha256(path.read_bytes() if path.exists() else b"").digest())
-    return hasher.hexdigest()
+    return hasher.hexdigest() + describe_writes(list(map(str, CONFIG_FILES)))
 
 
 def record_config_digest() -> None:
@@ -256,12 +257,20 @@ def record_config_digest() -> None:
     CONFIG_DIGEST_FILE.write_text(compute_config_digest(), encoding="ascii")
 
 
+def needs_restart() -> bool:
+    return not CONFIG_DIGEST_FILE.exists() or CONFIG_DIGEST_FILE.read_text(encoding="ascii") != compute_config_digest()
+
+
+def predict_actions(planned: PlannedFiles, *, has_data: bool) -> list[str]:
+    """Return what a real run would do with this member, for Ansible's check mode."""
+    if not has_data:
+        return ["add this member to the etcd cluster"]
+    return ["restart etcd"] if needs_restart() or planned.keys() & map(str, CONFIG_FILES) else []
+
+
 def describe_member(settings: Settings) -> str:
     """Return as JSON whether this member has data and whether its configuration changed since it started."""
-    renewed = not (
-        CONFIG_DIGEST_FILE.exists() and CONFIG_DIGEST_FILE.read_text(encoding="ascii") == compute_config_digest()
-    )
-    state = {"name": settings.name, "cluster": settings.cluster, "data": settings.has_data, "renewed": renewed}
+    state = {"name": settings.name, "cluster": settings.cluster, "data": settings.has_data, "renewed": needs_restart()}
     return json.dumps(state)
 
 

@@ -176,6 +176,6 @@ def signal_group(group: int, number: int) -> None:
         os.killpg(group, number)
 
 
-def main(request: dict[str, Any]) -> None:
-    """Start or poll the requested job, and print its state as JSON."""
-    print(json.dumps(poll_job(JobRequest(**request | {"folder": Path(request["folder"])}))))
+def answer_request(request: dict[str, Any]) -> dict[str, Any]:
+    """Start or poll the requested job, and return its state."""
+    return poll_job(JobRequest(**request | {"folder": Path(request["folder"])}))

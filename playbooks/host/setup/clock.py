@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import socket
 import struct
@@ -83,8 +82,3 @@ def synchronise_clock(servers: list[str]) -> dict[str, str]:
             return {"server": server}
     silent = f"no time server answered ({', '.join(servers)})"
     return {"obstacle": f"{silent if servers else 'the host has no time server'}; see sites.*.time_servers"}
-
-
-def main(servers: list[str]) -> None:
-    """Synchronise the clock and print the outcome as JSON."""
-    print(json.dumps(synchronise_clock(servers)))

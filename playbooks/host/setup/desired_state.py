@@ -6,11 +6,13 @@ import hashlib
 import json
 import os
 import platform
+import shlex
 import shutil
 import subprocess
 import sys
 import zlib
 from base64 import b64decode
+from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +23,10 @@ from playbooks.host.packages import (
     REPAIR_STEPS,
     list_missing_packages,
 )
-from playbooks.host.setup.install import install_host_package
+from playbooks.host.paths import PROGRAM_FOLDER
+from playbooks.host.setup.file_diff import build_content_diff
+from playbooks.host.setup.install import has_text, install_host_package
+from playbooks.host.setup.unit_inputs import describe_writes, hash_inputs, record_write, select_inputs
 
 # An emulated or overloaded host can need minutes for a command that normally takes a second.
 COMMAND_TIMEOUT_S = 600
@@ -72,12 +77,11 @@ def ensure_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
     `once` leaves an existing file alone. `check` is a command that validates the new file, whose path replaces %s. The
     optional handlers `run` (a command) and `restart` (a unit) are triggered when the file is created or changed.
     """
-    pending = json.loads(PENDING.read_text()) if PENDING.exists() else []
+    pending = read_pending()
     if not dry:
         pending = run_handlers(pending, "run")
     changed = []
     for file in files:
-        file["content"] = file["content"] or ""  # Ansible renders an empty template as None
         if not needs_update(file):
             continue
         changed.append(file["path"])
@@ -140,10 +144,12 @@ def write_file(file: dict[str, Any]) -> None:
     new.unlink(missing_ok=True)
     with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
         opened.write(file["content"].encode())
+        opened.flush()
         os.fsync(opened.fileno())
     if "check" in file:
         run_checked([word.replace("%s", str(new)) for word in file["check"]], path)
     set_permissions(new, file)
+    record_write(path)
     new.rename(path)
 
 
@@ -168,19 +174,20 @@ def run_handlers(pending: list[Any], kind: str) -> list[Any]:
     return rest
 
 
-def ensure_units(units: dict[str, list[str]], *, dry: bool) -> list[str]:
+def ensure_units(units: dict[str, list[str]], planned: Collection[str] = (), *, dry: bool) -> list[str]:
     """Enable and start each unit, restart it if its input files changed, and return the actions taken.
 
     The digest of the inputs is recorded only afterwards, so an interrupted restart is repeated by the next run.
+    `planned` names the files that a dry run would have changed.
     """
     done = []
     for unit, inputs in units.items():
-        record, found = RUNS_WITH / unit, hash_inputs(inputs)
+        record, found = RUNS_WITH / unit, hash_inputs(inputs) + describe_writes(inputs)
         inputs_changed = bool(inputs) and not (record.exists() and record.read_text() == found)
         todo = ["enable"] if query_systemctl("is-enabled", unit) not in {"enabled", "static"} else []
         if query_systemctl("is-active", unit) != "active":
             todo.append("start")
-        elif inputs_changed:
+        elif inputs_changed or select_inputs(planned, inputs):
             todo.append("restart")
         done += [f"{verb} {unit}" for verb in todo]
         if dry:
@@ -205,18 +212,12 @@ def retire_units(units: list[str], *, dry: bool) -> list[str]:
     return [f"disable {unit}" for unit in served]
 
 
-def hash_inputs(inputs: list[str]) -> str:
-    """Return a digest of the given files and of all files in the given directories; missing paths are skipped."""
-    files = [file for read in map(Path, inputs) for file in (sorted(read.rglob("*")) if read.is_dir() else [read])]
-    hasher = hashlib.sha256()
-    for file in files:
-        if file.is_file() and file.suffix != ".pyc":
-            hasher.update(f"{file}\0".encode() + hashlib.sha256(file.read_bytes()).digest())
-    return hasher.hexdigest()
-
-
 def query_systemctl(*args: str) -> str:
     return run_command(["systemctl", *args]).stdout.strip()
+
+
+def read_pending() -> list[Any]:
+    return list(json.loads(PENDING.read_text())) if PENDING.exists() else []
 
 
 def save_pending(pending: list[Any]) -> None:
@@ -250,22 +251,49 @@ def require_machine(declared: str) -> None:
         sys.exit(f"this host is {found}, but its image is declared for {declared}: correct images.*.architecture")
 
 
-def main(request: dict[str, Any]) -> None:
-    """Apply the requested state and print the changes as JSON; with `dry`, only report them."""
+def plan_files(request: dict[str, Any], package: dict[str, str]) -> dict[str, str]:
+    """Return the SHA-256 of each file that the request would write, and an empty text for each that it would delete."""
+    programs = {PROGRAM_FOLDER / name: text for name, text in package.items() if "/" not in name}
+    texts = {str(path): text for path, text in programs.items() if not has_text(path, text)}
+    texts |= {file["path"]: file["content"] for file in request["files"] if needs_update(file)}
+    deleted = dict.fromkeys(remove_extra_files(request["exact"], request["files"], dry=True), "")
+    return deleted | {path: hashlib.sha256(text.encode()).hexdigest() for path, text in texts.items()}
+
+
+def describe_files(files: list[dict[str, Any]]) -> tuple[list[dict[str, str]], list[str]]:
+    """Return the differences of the files that need an update, and the commands and restarts that follow."""
+    diff, actions, handlers = [], [], read_pending()
+    for file in filter(needs_update, files):
+        path, wanted = Path(file["path"]), desired_permissions(file)
+        diff.append(build_content_diff(path, file["content"], wanted[2]))
+        if not path.is_file() or current_permissions(path) != wanted:
+            actions.append("set {} to {}:{} {:04o}".format(path, *wanted))
+        handlers += handlers_for(file)
+    actions += (f"{kind} {shlex.join(what) if kind == 'run' else what}" for kind, what in handlers)
+    return diff, list(dict.fromkeys(actions))
+
+
+def apply_state(request: dict[str, Any]) -> dict[str, Any]:
+    """Apply the requested state and return the `changes`, with a `diff` and `actions` to show.
+
+    With `dry`, change nothing, and add to the `planned` files of the earlier tasks.
+    """
     files, dry = request["files"], request["dry"]
-    require_release(request.get("release", ""))
-    require_machine(request.get("machine", ""))
+    require_release(request["release"])
+    require_machine(request["machine"])
+    for file in files:
+        file["content"] = file["content"] or ""  # Ansible renders an empty template as None
     try:
-        package = request.get("host_package")
-        changed = install_host_package(json.loads(zlib.decompress(b64decode(package))), dry=dry) if package else []
-        changed += (
-            install_packages(request["packages"], dry=dry)
-            + ensure_directories(request["folders"], dry=dry)
-            + ensure_files(files, dry=dry)
-        )
-        changed += remove_extra_files(request["exact"], files, dry=dry) + ensure_units(request["serve"], dry=dry)
-        print(json.dumps(changed + retire_units(request.get("retire", []), dry=dry)))
+        package = json.loads(zlib.decompress(b64decode(request["host_package"]))) if request["host_package"] else {}
+        planned = request["planned"] | plan_files(request, package) if dry else {}
+        diff, handlers = describe_files(files) if request["diff"] else ([], [])
+        installed = install_host_package(package, dry=dry) if package else []
+        installed += install_packages(request["packages"], dry=dry) + ensure_directories(request["folders"], dry=dry)
+        written, deleted = ensure_files(files, dry=dry), remove_extra_files(request["exact"], files, dry=dry)
+        units = ensure_units(request["serve"], planned, dry=dry) + retire_units(request["retire"], dry=dry)
     except OSError as error:
         sys.exit(f"{error.filename or 'the disk'}: {error.strerror}")
     except subprocess.TimeoutExpired as late:
         sys.exit(f"{' '.join(late.cmd)}: timed out after {late.timeout:.0f} s")
+    actions = [*(f"install {name}" for name in installed), *handlers, *(f"delete {name}" for name in deleted), *units]
+    return {"changes": installed + written + deleted + units, "diff": diff, "actions": actions, "planned": planned}

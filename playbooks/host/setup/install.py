@@ -47,10 +47,10 @@ def install_host_package(files: Mapping[str, str], *, dry: bool, root: Path = Pa
 
 def _list_changes(files: Mapping[str, str], folder: Path, links: Mapping[Path, Path]) -> list[str]:
     wrong = [str(link) for link, target in links.items() if not link.is_symlink() or link.readlink() != target]
-    return wrong if all(_has_text(folder / name, text) for name, text in files.items()) else [str(folder), *wrong]
+    return wrong if all(has_text(folder / name, text) for name, text in files.items()) else [str(folder), *wrong]
 
 
-def _has_text(path: Path, text: str) -> bool:
+def has_text(path: Path, text: str) -> bool:
     return path.is_file() and path.read_bytes() == text.encode()
 
 
@@ -77,7 +77,7 @@ def _write_version(files: Mapping[str, str], folder: Path, current: Path) -> Non
 def _date_programs(files: Mapping[str, str], folder: Path, current: Path) -> None:
     """Give each program the time at which its code last changed on this host. Patroni is restarted by that time."""
     for name in (name for name in files if "/" not in name):
-        if _has_text(current / name, files[name]):
+        if has_text(current / name, files[name]):
             shutil.copystat(current / name, folder / name)
         else:
             (folder / name).touch()

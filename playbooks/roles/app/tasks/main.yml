@@ -7,6 +7,15 @@
     argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/app, app]
   register: app_libraries
   changed_when: "'changed' in app_libraries.stdout"
+- name: Predict an update of the Python packages
+  govcloud_host:
+    files:
+      - path: /opt/govcloud/app/requirements.sha256
+        content: "{{ lookup('ansible.builtin.file', app_requirements, rstrip=false) | hash('sha256') }}"
+  vars:
+    app_requirements: "{{ hostvars[base_repositories[0].name].repository_bundle }}{{ base_release.folder }}/requirements/app.txt"
+  check_mode: true
+  when: ansible_check_mode
 - name: Install the program and its settings
   govcloud_host:
     folders: [{path: /etc/govcloud/app, group: govcloud-app, mode: "0750"}]

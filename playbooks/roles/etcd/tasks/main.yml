@@ -70,6 +70,10 @@
   changed_when: true
   when: not etcd_look.data
 
+- name: Predict the restart
+  govcloud_predict: {program: quorum.etcd_member, settings: {has_data: "{{ etcd_look.data }}"}}
+  when: ansible_check_mode
+
 - name: Restart the members one by one
   govcloud_run:
     argv: [/usr/bin/python3, /usr/local/lib/govcloud/etcd_member.py, restart, --wait, "{{ etcd_wait_seconds }}"]

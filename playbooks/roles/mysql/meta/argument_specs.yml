@@ -8,3 +8,5 @@ argument_specs:
       mysql_databases: {type: list, elements: dict, required: true, description: "Name, user, connections and size_mb of each database."}
       mysql_options: {type: dict, required: true, description: The server options that the topology decides.}
       mysql_backup: {type: dict, required: true, description: "The object store's servers, account and bucket, and the days to keep; empty without a store."}
+      database_passwords: {type: dict, required: true, description: "The passwords of each database service, by account."}
+      backup_passphrase: {type: str, required: true, description: The key that encrypts the backups.}

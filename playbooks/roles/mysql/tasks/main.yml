@@ -28,6 +28,9 @@
     argv: ["{{ mysql_command }}", accounts]
   register: mysql_accounts
   changed_when: mysql_accounts.stdout is search('"result". true')
+- name: Predict the restart
+  govcloud_predict: {program: mysql.install, settings: {packages: "{{ mysql_packages }}"}}
+  when: ansible_check_mode
 - name: Restart the replicas whose settings have changed, one at a time
   govcloud_run:
     job: mysql-restart

@@ -9,6 +9,15 @@
     argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/object-store, object_store]
   register: object_store_libraries
   changed_when: "'changed' in object_store_libraries.stdout"
+- name: Predict an update of the Python packages
+  govcloud_host:
+    files:
+      - path: /opt/govcloud/object-store/requirements.sha256
+        content: "{{ lookup('ansible.builtin.file', object_store_requirements, rstrip=false) | hash('sha256') }}"
+  vars:
+    object_store_requirements: "{{ hostvars[base_repositories[0].name].repository_bundle }}{{ base_release.folder }}/requirements/object_store.txt"
+  check_mode: true
+  when: ansible_check_mode
 - name: Start or restart the object store, one server at a time
   govcloud_host:
     folders: "{{ object_store_folders }}"

@@ -32,6 +32,16 @@
   register: patroni_venv
   changed_when: "'changed' in patroni_venv.stdout"
 
+- name: Predict an update of the Python packages
+  govcloud_host:
+    files:
+      - path: /opt/govcloud/patroni/requirements.sha256
+        content: "{{ lookup('ansible.builtin.file', patroni_requirements, rstrip=false) | hash('sha256') }}"
+  vars:
+    patroni_requirements: "{{ hostvars[base_repositories[0].name].repository_bundle }}{{ base_release.folder }}/requirements/patroni.txt"
+  check_mode: true
+  when: ansible_check_mode
+
 - name: Read the host's versions, size and role
   govcloud_run:
     argv:
@@ -117,6 +127,15 @@
   register: patroni_copied
   changed_when: "'changed' in patroni_copied.stdout"
   when: patroni_synchronous
+
+- name: Predict the reloads and restarts
+  govcloud_predict:
+    program: database.patroni_prediction
+    settings:
+      dynamic: "{{ patroni_dynamic }}"
+      standby: "{{ patroni_standby if patroni_standby_of else {} }}"
+      parameters: "{{ patroni_local }}"
+  when: ansible_check_mode
 
 - name: Apply new settings on the replicas
   govcloud_run:

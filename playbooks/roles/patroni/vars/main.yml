@@ -5,8 +5,10 @@ patroni_rest_port: 8008
 patroni_postgresql_port: 5432
 patroni_pooler_port: 6432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
-# Includes hosts on which a task has failed: they must be running before another node stops.
-patroni_standby_count: "{{ ansible_play_hosts_all | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
+# Includes hosts on which a task has failed: they must be running before another node stops. Only `govcloud deploy
+# --limit` can exempt a host from that.
+patroni_awaited_hosts: "{{ groups.runs_patroni if govcloud_is_plain_run | default(false) else ansible_play_hosts_all }}"
+patroni_standby_count: "{{ patroni_awaited_hosts | map('extract', hostvars, 'patroni_scope') | select('equalto', patroni_scope) | length - 1 }}"
 # Longer than the timeouts of patroni_node.py, whose error messages are more specific.
 patroni_stall_seconds: "{{ 600 + 3 * patroni_wait_seconds | int }}"
 patroni_turn:

@@ -54,6 +54,7 @@
     src: "{{ repository_name }}"
     dest: "{{ repository_home }}/bundle"
     state: link
+    force: "{{ ansible_check_mode }}"  # A check run has not copied the new bundle.
 - name: Install nginx from the bundle and start it
   govcloud_host:
     packages: [nginx-light]

@@ -31,7 +31,7 @@ def shell(folder: Path, script: str) -> list[str]:
 def poll(folder: Path, script: str, stall: float = 30, run: str = "") -> dict[str, Any]:
     """Poll the job as the action does, in a process that ends at once."""
     request = {"folder": str(folder / "job"), "argv": shell(folder, script), "stall": stall, "run": run}
-    program = f"from playbooks.host.setup import background_job as job; job.POLL_SECONDS = 0.2; job.main({request!r})"
+    program = f"from playbooks.host.setup import background_job as job; job.POLL_SECONDS = 0.2; print(job.json.dumps(job.answer_request({request!r})))"
     output = subprocess.check_output([sys.executable, "-Bc", program], timeout=60)
     state: dict[str, Any] = json.loads(output)
     return state

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import os
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from playbooks.host.setup import desired_state
+from playbooks.host.setup import desired_state, unit_inputs
 from playbooks.host.setup.desired_state import (
     ensure_directories,
     ensure_files,
@@ -26,6 +27,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a h
 def pending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(desired_state, "PENDING", tmp_path / "state" / "pending.json")
     monkeypatch.setattr(desired_state, "RUNS_WITH", tmp_path / "state" / "runs-with")
+    monkeypatch.setattr(unit_inputs, "WRITES", tmp_path / "state" / "writes.json")
     return desired_state.PENDING
 
 
@@ -54,6 +56,12 @@ def systemctl(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return told
 
 
+def apply_state(**request: Any) -> dict[str, Any]:
+    lists = {name: [] for name in ("packages", "folders", "files", "exact", "retire")}
+    texts = dict.fromkeys(("release", "machine", "host_package"), "")
+    return desired_state.apply_state(lists | texts | {"serve": {}, "planned": {}, "dry": False, "diff": True} | request)
+
+
 def settings(folder: Path, **more: Any) -> dict[str, Any]:
     return {"path": str(folder / "etc" / "a.conf"), "content": "a = 1\n", "mode": "0640", **more}
 
@@ -70,7 +78,7 @@ def test_put_of_a_new_file_writes_it_with_its_mode(tmp_path: Path) -> None:
 def test_put_without_content_writes_an_empty_file(tmp_path: Path) -> None:
     """Ansible turns an empty template into None."""
     file = settings(tmp_path, content=None)
-    assert ensure_files([file], dry=False) == [file["path"]]
+    assert apply_state(files=[file])["changes"] == [file["path"]]
     assert Path(file["path"]).read_bytes() == b""
 
 
@@ -292,13 +300,34 @@ def test_put_after_a_kill_does_what_was_pending(tmp_path: Path, pending: Path) -
 
 def test_write_error_names_the_path_but_not_the_content() -> None:
     """The error is one line; the content may be a private key."""
-    asked = {
-        "packages": [],
-        "folders": [],
-        "files": [{"path": "/dev/full/a.conf", "content": "secret"}],
-        "exact": [],
-        "serve": {},
-    }
     with pytest.raises(SystemExit, match=r"^/dev/full") as ended:
-        desired_state.main({**asked, "dry": False})
+        apply_state(files=[{"path": "/dev/full/a.conf", "content": "secret"}])
     assert "secret" not in str(ended.value)
+
+
+@pytest.mark.parametrize("edit", [Path.unlink, lambda path: path.write_text("by hand"), lambda path: path.chmod(0o600)])
+def test_repair_restarts_the_units_that_the_dry_run_named(systemctl: Path, tmp_path: Path, edit: Any) -> None:
+    """The repaired file has its former content, but the service may have loaded the edit."""
+    file, units = settings(tmp_path), {"reader": [str(tmp_path / "etc")], "other": [str(tmp_path / "et")]}
+    apply_state(files=[file], serve=units)
+    edit(Path(file["path"]))
+
+    planned = apply_state(files=[file], dry=True)["planned"]
+    predicted, digest = (
+        apply_state(serve=units, planned=planned, dry=True),
+        unit_inputs.hash_inputs(units["reader"], planned),
+    )
+    apply_state(files=[file])
+
+    assert predicted["changes"] == apply_state(serve=units)["changes"] == ["restart reader"]
+    assert digest == unit_inputs.hash_inputs(units["reader"])
+    assert apply_state(files=[file], serve=units)["changes"] == []
+
+
+def test_digest_of_inputs_is_the_one_that_deployed_hosts_recorded(tmp_path: Path) -> None:
+    """Another digest would restart every service at an upgrade."""
+    (file := tmp_path / "a.conf").write_text("a")
+    recorded = sha256(f"{file}\0".encode() + sha256(b"a").digest()).hexdigest()
+
+    for inputs in ([str(file)], [str(tmp_path), str(tmp_path / "missing")]):
+        assert unit_inputs.hash_inputs(inputs) + unit_inputs.describe_writes(inputs) == recorded
