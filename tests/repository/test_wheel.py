@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -98,6 +99,24 @@ def test_tool_called_from_any_folder_validates_its_example(tool: Path, tmp_path:
     assert "validate" in run(tool / "govcloud", "--help", cwd=tmp_path)
     run(tool / "govcloud", "validate", example, cwd=tmp_path)
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("options", [(), ("-P",)])
+def test_module_run_ignores_code_in_the_current_folder(tool: Path, tmp_path: Path, options: tuple[str, ...]) -> None:
+    """A user's files may have the names of govcloud's packages, or of its libraries."""
+    for name in ("cli.py", "commands/__init__.py", "topology/__init__.py", "typer.py"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(f"raise SystemExit('ran {name}')", encoding="utf-8")
+
+    assert "validate" in run(tool / "python", *options, "-m", "govcloud", "--help", cwd=tmp_path)
+
+
+def test_module_run_in_a_checkout_uses_that_checkout(tool: Path, tmp_path: Path) -> None:
+    """Otherwise the checkout's base layer would be mixed with the other packages of an installed version."""
+    shutil.copytree(ROOT / "govcloud", tmp_path / "govcloud")
+    (tmp_path / "cli.py").write_text("def main(): print('checkout')", encoding="utf-8")
+
+    assert run(tool / "python", "-m", "govcloud", cwd=tmp_path) == "checkout\n"
 
 
 def test_installed_tool_runs_as_a_module(tool: Path, tmp_path: Path) -> None:
