@@ -8,8 +8,8 @@ from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from commands.assess.analysis_result import AnalysisResult
 from commands.assess.changes import change_tables, list_change_notes, summarize_change
-from commands.assess.formats import AnalysisResult
 from commands.assess.results import (
     FAILING_SEVERITIES,
     build_assessment_result,

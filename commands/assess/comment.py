@@ -12,7 +12,7 @@ from govcloud.console import Cell, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from commands.assess.formats import AnalysisResult
+    from commands.assess.analysis_result import AnalysisResult
 
 MAX_ROWS = 50
 MAX_CHARACTERS = 32_000

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands.assess.formats import AnalysisResult
+from commands.assess.analysis_result import AnalysisResult
 from commands.assess.tables import assess_tables
 from govcloud.console import Table
 from govcloud.errors import OutcomeUnknown

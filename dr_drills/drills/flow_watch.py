@@ -12,7 +12,7 @@ from dr_drills.drills.cloud import CloudConnection
 from dr_drills.failover.hosts.flow_actions import run_flow_action
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
-from health.readings import probe_fleet
+from health.probing import probe_fleet
 from health.status.data_flows import DataFlowView, list_flow_views
 from inventories.components import Component
 from inventories.fleet import Fleet

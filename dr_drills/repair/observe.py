@@ -21,7 +21,7 @@ from dr_drills.repair.state import CloudState, DatabaseHostState, HostReport, Ho
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
-from health.kinds.postgresql import DatabaseView
+from health.postgresql.view import DatabaseView
 from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import check_health
 from inventories.components import DATABASE_COMPONENTS, Component

@@ -10,9 +10,9 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.durability import ASYNC_COMMIT_VALUES
 from health.findings import HealthFinding, failed, known_or_none, probe_failure
 from health.kinds.postgresql import SYNC_STATES
+from health.postgresql.view import ASYNC_COMMIT_VALUES
 from health.probes.application import HealthReading, fetch_scan, look_up_receipt, read_health
 from health.probes.database import DatabaseLogin
 from health.probes.http_client import ProbeClient

@@ -13,7 +13,8 @@ from health.kinds.object_store import ObjectStoreView
 from health.probes.credentials import ProbeCredentials
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
-from health.readings import Readings, probe_fleet
+from health.probing import probe_fleet
+from health.readings import Readings
 from health.service_checks import HealthRule, load_service_checks
 from health.status.application_rules import APPLICATION_RULES
 from health.status.applications import (

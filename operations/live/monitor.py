@@ -14,7 +14,8 @@ from threading import Event
 from govcloud.adaptive_poller import AdaptivePoller
 from govcloud.console import WATCH_SECONDS
 from health.probes.http_client import ProbeClient
-from health.readings import Readings, probe_fleet
+from health.probing import probe_fleet
+from health.readings import Readings
 from health.service_checks import load_service_checks
 from health.status.cloud import CloudStatus, StatusTarget, load_status_target
 from operations.live.history import HistoryReader

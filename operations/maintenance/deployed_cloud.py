@@ -12,7 +12,8 @@ from typing import Any
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
-from health.readings import Readings, probe_fleet
+from health.probing import probe_fleet
+from health.readings import Readings
 from health.status.report import HealthReport, check_health
 from inventories.fleet import Fleet
 from inventories.loading import LoadedInventory, open_inventory, use_inventory_routes

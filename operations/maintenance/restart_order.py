@@ -14,7 +14,7 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from health.findings import ElectingGroupView
 from health.kinds.etcd import EtcdView
-from health.kinds.postgresql import DatabaseView
+from health.postgresql.view import DatabaseView
 from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import HealthReport
 from health.verdicts import CheckResult

@@ -13,7 +13,7 @@ from health.probes import exporter, gslb
 from health.probes.exporter import HostReading, read_host
 from health.probes.gslb import resolve_name
 from health.probes.http_client import ProbeClient
-from health.readings import probe_fleet
+from health.probing import probe_fleet
 from health.status.hosts import HOSTS_RULES, HostsView, list_hosts_views
 from inventories.fleet import Fleet, Host
 from tests.dr_drills.pretence import Answer, serving, unreachable

@@ -36,7 +36,7 @@ KIND_REGISTRIES = {
     "topology/derived/applications.py": "the kind of service that each need names",
     "topology/language/alternatives.py": "what users may write instead of a kind's name",
     "topology/language/descriptions.py": "the descriptions of the model's keys",
-    "topology/model/__init__.py": "the model's key",
+    "topology/model/workloads.py": "the model's key",
 }
 """The modules whose imports and tables, but not functions, may name those kinds, and why."""
 

@@ -1,4 +1,4 @@
-"""No module of the product imports itself by way of others, not even inside a function."""
+"""No module of the product imports itself by way of others, not even inside a function or for a type annotation."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ def dotted(source: Source) -> str:
     return source.path.removesuffix(".py").replace("/", ".").removesuffix(".__init__")
 
 
-def imported(node: ast.AST) -> Iterator[str]:
-    """Yield what is imported below a node, but for what only a type checker reads."""
+def imported(node: ast.AST, *, with_types: bool) -> Iterator[str]:
+    """Yield what is imported below a node. `with_types` includes what only a type checker reads."""
     for child in ast.iter_child_nodes(node):
         match child:
-            case ast.If(test=ast.Name(id="TYPE_CHECKING")):
+            case ast.If(test=ast.Name(id="TYPE_CHECKING")) if not with_types:
                 continue
             case ast.Import(names=names):
                 yield from (name.name for name in names)
@@ -28,19 +28,22 @@ def imported(node: ast.AST) -> Iterator[str]:
                 yield module
                 yield from (f"{module}.{name.name}" for name in names)
             case _:
-                yield from imported(child)
+                yield from imported(child, with_types=with_types)
 
 
-def imports_among(sources: Collection[Source]) -> Mapping[str, frozenset[str]]:
+def imports_among(sources: Collection[Source], *, with_types: bool = False) -> Mapping[str, frozenset[str]]:
     ours = {dotted(source) for source in sources}
-    return {dotted(source): frozenset(imported(source.tree)) & ours - {dotted(source)} for source in sources}
+    return {
+        dotted(source): frozenset(imported(source.tree, with_types=with_types)) & ours - {dotted(source)}
+        for source in sources
+    }
 
 
 def test_imports_of_the_product_form_no_circle() -> None:
     """Modules can be read one after the other, each after those that it stands on."""
     product = [source for source in modules() if not source.path.startswith("tests/")]
 
-    TopologicalSorter(imports_among(product)).prepare()
+    TopologicalSorter(imports_among(product, with_types=True)).prepare()
 
 
 def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
@@ -98,10 +101,11 @@ def test_subpackages_that_import_each_other_are_noticed() -> None:
         TopologicalSorter(imports_among_subpackages(sources)).prepare()
 
 
-def test_imports_in_a_circle_are_noticed() -> None:
-    """A circle through an import inside a function is one too."""
+@pytest.mark.parametrize("block", ["def show() -> None", "if TYPE_CHECKING"])
+def test_imports_in_a_circle_are_noticed(block: str) -> None:
+    """A circle through an import inside a function, or for a type annotation, is one too."""
     above = Source("commands/above.py", "from commands.below import span\n")
-    below = Source("commands/below.py", "def show() -> None:\n    from commands.above import table\n")
+    below = Source("commands/below.py", f"{block}:\n    from commands.above import table\n")
 
     with pytest.raises(CycleError):
-        TopologicalSorter(imports_among([above, below])).prepare()
+        TopologicalSorter(imports_among([above, below], with_types=True)).prepare()

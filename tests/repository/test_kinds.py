@@ -76,8 +76,8 @@ def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
         ("health/readings.py", 'HELP = "a mysql service"', False),
         ("health/kinds/mysql.py", "from health.probes import mysql", False),
         ("health/kinds/redis.py", "from health.probes import mysql", True),
-        ("topology/model/__init__.py", 'KEYS = ("mysql",)', False),
-        ("topology/model/__init__.py", 'def check(kind): return kind == "mysql"', True),
+        ("topology/model/workloads.py", 'KEYS = ("mysql",)', False),
+        ("topology/model/workloads.py", 'def check(kind): return kind == "mysql"', True),
     ],
 )
 def test_kind_is_named_only_by_its_modules_and_registries(path: str, text: str, *, is_leak: bool) -> None:

@@ -14,13 +14,13 @@ from topology.kind_names import SERVICE_KIND_NAMES
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
+    from topology.diagnostics.review_rule import ReviewRule
     from topology.diagnostics.rules import Problem, TopologyCheck
     from topology.failure_model.failure_state import ServerSlot
     from topology.failure_model.hosts import HostGroup
     from topology.failure_model.services import FailureModel
     from topology.model import Cloud, Service, Tier
     from topology.model.applications import Artifact
-    from topology.review.context import ReviewRule
 
 ANY = "any"
 DEPARTMENT = "department"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from ipaddress import IPv4Network, collapse_addresses
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import (
     Field,
@@ -21,9 +21,8 @@ from topology.model.applications import Application, sort_by_dependencies
 from topology.model.billing import Billing, DemandRequest, Owner
 from topology.model.data_flows import DataFlow, Wave
 from topology.model.flows import ExternalSystem, NetworkFlow
-from topology.model.mysql import MysqlSettings
 from topology.model.oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
-from topology.model.rehearsals import DrillConsent, Rehearsals
+from topology.model.rehearsals import Rehearsals
 from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Platform, Suite
 from topology.model.renames import (
     CurrentNames,
@@ -58,8 +57,6 @@ from topology.model.values import (
     Name,
     Network,
     OpenStackName,
-    ParameterName,
-    ParameterValue,
     Port,
     Positive,
     PublicKey,
@@ -70,6 +67,7 @@ from topology.model.values import (
     Titles,
     Webhook,
 )
+from topology.model.workloads import Department, FlavorSize, Opening, Quota, Service, ServiceKind, Template
 
 # The model's other parts and the value types are part of this module's interface.
 __all__ = [
@@ -88,11 +86,6 @@ ForeignName = OpenStackName
 Jump = JumpHostAddress
 
 DutyName = Literal["supervise", "operate", "use"]
-
-if TYPE_CHECKING:
-    ServiceKind = str
-else:
-    ServiceKind = Literal[DECLARABLE_KIND_NAMES]
 
 
 class Zone(Strict):
@@ -127,85 +120,6 @@ class Tier(Strict):
     backup_km: Annotated[int, Field(ge=1, le=20000, strict=True)] | None = None
     full_backup: Literal["weekly", "daily"] = "weekly"
     rehearse_every: Duration | None = None
-
-
-class FlavorSize(Strict):
-    vcpus: Positive
-    ram_gb: Positive
-    disk_gb: Positive
-
-
-class Opening(Strict):
-    """An ingress rule of a server. `source` is `any`, a zone name, or `department`."""
-
-    port: Port
-    protocol: Literal["tcp", "udp"] = "tcp"
-    source: Name = "department"
-
-
-class Template(Strict):
-    """A server template for applications. `count` is servers per active site, `dr_count` per DR site."""
-
-    flavor: FlavorSize
-    count: Count = 1
-    dr_count: Count = 0
-    zone: Name
-    image: Name = "debian-12"
-    openings: tuple[Opening, ...] = ()
-    volume_gb: Size = 0
-    floating: Annotated[bool, Field(strict=True)] = False
-    title: Titles = Titles()
-
-
-class Service(Strict):
-    """A replicated shared service. `placement` is servers per site; `sync` selects synchronous replication.
-
-    `uses` lists the services it depends on. If a required kind is not listed, the only service of that kind is used.
-    """
-
-    kind: ServiceKind
-    department: Name
-    placement: Mapping[Name, Count]
-    tier: Name | None = None
-    sync: Literal["none", "city"] = "none"
-    uses: tuple[Name, ...] = ()
-    ttl: Duration = 5
-    zone: Name | None = None
-    flavor: FlavorSize = FlavorSize(vcpus=1, ram_gb=1, disk_gb=10)
-    image: Name = "debian-12"
-    volume_gb: Size = 0
-    openings: tuple[Opening, ...] = ()
-    webhook: Webhook | None = None
-    connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190
-    parameters: Mapping[ParameterName, ParameterValue] = {}
-    pooler: Literal["none", "transaction", "session"] = "none"
-    mysql: MysqlSettings | None = None
-    drills: DrillConsent | None = None
-    title: Titles = Titles()
-
-
-class Quota(Strict):
-    """A department's resource quota at each site. Block storage is in GiB."""
-
-    vcpus: Positive
-    ram_gb: Positive
-    disk_gb: Positive
-    servers: Positive = 20
-    volumes: Positive = 20
-    networks: Positive = 10
-    floating_addresses: Count = 5
-    security_group_rules: Positive = 200
-
-
-class Department(Strict):
-    """A tenant, with one OpenStack project at each of its `sites` (all sites if empty)."""
-
-    title: Titles = Titles()
-    renamed_from: Name | None = None
-    owner: Name | None = None
-    quota: Quota
-    sites: tuple[Name, ...] = ()
-    applications: Mapping[Name, Application] = {}
 
 
 class Image(Strict):

@@ -9,10 +9,10 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from topology.model import Accepted, Application, Department, Service
+from topology.model.applications import Application
+from topology.model.oversight import Accepted
+from topology.model.workloads import Department, Service
 
 _Path = tuple[str | int, ...]
 

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.diagnostics.review_rule import FileProblem
 from topology.diagnostics.rules import Problem
 from topology.model.applications import ProbeStep
 from topology.review.command_lines import Command, list_host_commands, list_power_commands, list_probe_steps
-from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.review.context import ReviewContext, warning_rule
 from topology.review.data_deletion import strip_sql_comments
 
 MIN_POWER_OFF_LIMIT_S = 5

@@ -13,7 +13,8 @@ from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
 from topology.derived.network_flows import list_source_applications
 from topology.derived.protection import Protection, list_protection
-from topology.diagnostics.findings import Place, Severity
+from topology.diagnostics.findings import Severity
+from topology.diagnostics.review_rule import FileProblem, ReviewRule
 from topology.diagnostics.rules import Path, Problem, ValidationRule
 from topology.language.positions import Places
 from topology.model import Cloud, FlavorSize, Service, SiteRole, Tier
@@ -24,15 +25,6 @@ if TYPE_CHECKING:
     from topology.derived.service_kind import ServiceDependency
     from topology.review.image_files import ImageFile
     from topology.review.program_lines import ProgramText
-
-
-class FileProblem(NamedTuple):
-    """A rule violation at a file position without its own topology path: a comment, or a line in a program's file."""
-
-    path: Path
-    message: Text
-    fix: Text
-    place: Place
 
 
 class TieredWorkload(NamedTuple):
@@ -144,14 +136,6 @@ class ReviewContext:
 
 
 ReviewCheck = Callable[[ReviewContext], Iterator[Problem | FileProblem]]
-
-
-@dataclass(frozen=True)
-class ReviewRule:
-    """A review rule and its check. `run` yields every violation; it does no I/O and raises no exception."""
-
-    rule: ValidationRule
-    run: ReviewCheck
 
 
 def warning_rule(number: str, en: str, zh: str, run: ReviewCheck) -> ReviewRule:

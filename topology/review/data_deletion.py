@@ -10,9 +10,10 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import DeclaredApplication, list_applications
+from topology.diagnostics.review_rule import FileProblem
 from topology.diagnostics.rules import Problem
 from topology.review.command_lines import list_program_commands
-from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.review.context import ReviewContext, warning_rule
 
 _SQL_COMMENT = re.compile(r"('[^'\n]*')|--[^\n]*|/\*.{0,2000}?\*/", re.DOTALL)
 _WHOLE_TABLE = re.compile(

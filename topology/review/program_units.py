@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterator, Sequence
 
 from govcloud.text import Text
-from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.diagnostics.review_rule import FileProblem
+from topology.review.context import ReviewContext, warning_rule
 from topology.review.program_lines import ProgramLine, ProgramText
 
 _UNIT_FILE = re.compile(r"/(?:etc|lib|usr/lib)/systemd/system/(?P<unit>[^/]+\.service)(?P<drop_in>\.d/[^/]+\.conf)?")

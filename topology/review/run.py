@@ -15,6 +15,7 @@ from topology.derived.calendars import MAX_EXPRESSIONS, evaluate_schedules
 from topology.derived.protection import Protection
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
+from topology.diagnostics.review_rule import FileProblem, ReviewRule
 from topology.diagnostics.rules import MAX_FINDINGS, Problem
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.language.positions import Places
@@ -25,7 +26,7 @@ from topology.review.artifacts import ARTIFACT_REVIEWS, read_artifact_checksums
 from topology.review.budgets import BUDGET_REVIEWS
 from topology.review.capacity import CAPACITY_REVIEWS
 from topology.review.commands import COMMAND_REVIEWS
-from topology.review.context import FileProblem, ReviewContext, ReviewRule
+from topology.review.context import ReviewContext
 from topology.review.data_deletion import DATA_DELETION_REVIEWS
 from topology.review.demand import DEMAND_REVIEWS
 from topology.review.dr_dependencies import DR_DEPENDENCY_REVIEWS

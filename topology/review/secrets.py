@@ -9,10 +9,11 @@ from typing import Any
 
 from govcloud.text import Text
 from topology.diagnostics.findings import Place
+from topology.diagnostics.review_rule import FileProblem
 from topology.diagnostics.rules import Path, Problem
 from topology.diagnostics.secrets import has_secret, is_secret_name
 from topology.language.text_places import TextPlaces
-from topology.review.context import FileProblem, ReviewContext, warning_rule
+from topology.review.context import ReviewContext, warning_rule
 from topology.review.program_secrets import list_lines_with_secrets
 
 _ACCEPTABLE_KEY = re.compile(r"[a-z0-9_.-]+")

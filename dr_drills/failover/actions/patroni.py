@@ -13,7 +13,7 @@ from dr_drills.failover.observe.keys import PatroniKeys, read_from_first_member
 from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text
-from health.kinds.postgresql import LEADER_ROLES
+from health.postgresql.view import LEADER_ROLES
 from health.probes.patroni import PORT, PatroniReading, read_patroni
 from inventories.clusters import sql_identifier
 from inventories.fleet import Host

@@ -14,7 +14,7 @@ from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
 from health.probes.etcd import call_etcd, encode_base64
 from health.probes.http_client import ProbeClient
-from health.readings import ParallelCaller
+from health.probing import ParallelCaller
 from topology.planning.cluster_state import NO_SITE
 
 

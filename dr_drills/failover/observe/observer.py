@@ -22,7 +22,8 @@ from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
-from health.readings import Readings, probe_fleet
+from health.probing import probe_fleet
+from health.readings import Readings
 from inventories.components import DATABASE_COMPONENTS, GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet
 from topology.derived.service_kind import import_kind_module

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
+from commands.assess.analysis_result import AnalysisResult
 from commands.assess.comment import MAX_CHARACTERS, MAX_ROWS, escape_markdown, render_comment
-from commands.assess.formats import AnalysisResult
 from commands.assess.results import build_validation_result
 from govcloud.text import Text
 from tests.topology.formats.test_render import HOSTILE, NOTE, checked

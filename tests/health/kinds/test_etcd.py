@@ -14,7 +14,7 @@ from health.kinds.etcd import RULES, EtcdView, list_etcd_views
 from health.probes import etcd
 from health.probes.etcd import read_etcd, read_quota
 from health.probes.http_client import ProbeClient
-from health.readings import probe_fleet
+from health.probing import probe_fleet
 from inventories.fleet import Fleet, Host
 from tests.dr_drills.failover.actions.conftest import LOOPBACK, build_member_command
 from tests.dr_drills.pretence import KEYS

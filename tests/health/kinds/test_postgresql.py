@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from health.kinds.postgresql import DatabaseView, MemberStatus, _check_sync_standby
+from health.kinds.postgresql import _check_sync_standby
+from health.postgresql.view import DatabaseView, MemberStatus
 
 
 @pytest.mark.parametrize(("site", "findings"), [("east", 1), ("west", 0)])

@@ -4,19 +4,14 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, probe_failure
+from health.postgresql.view import DatabaseView, find_async_commit_settings
 from health.probes.postgresql import CONNECTION_LIMIT_PATTERN, PostgresReading
 from health.service_checks import HealthRule
 
-if TYPE_CHECKING:
-    from health.kinds.postgresql import DatabaseView
-
-ASYNC_COMMIT_VALUES = frozenset({"local", "off", "false", "no", "0"})
-"""Values of synchronous_commit with which a commit is acknowledged before any standby has it."""
 MAX_UNARCHIVED_BYTES = 80 << 20
 """Limit on the WAL that may wait for archiving on a primary: five 16 MiB segments."""
 MAX_UNARCHIVED_SECONDS = 300.0
@@ -45,19 +40,6 @@ def _format_psql_command(*statements: str) -> str:
 
 def _format_reset_command(owner: str, setting: str) -> str:
     return _format_psql_command(f"ALTER {owner} RESET {setting}", *["SELECT pg_reload_conf()"] * (owner == "SYSTEM"))
-
-
-def find_async_commit_settings(view: DatabaseView) -> Iterator[tuple[str, str, str]]:
-    """Yield (host, scope, value) for each synchronous_commit setting that skips waiting for a standby."""
-    for host, reading in view.servers.items():
-        if isinstance(reading, PostgresReading):
-            # Role and database settings are replicated, so report them for the primary only.
-            settings = (setting for setting in reading.commits if setting.owner == "SYSTEM" or host in view.primaries)
-            yield from (
-                (host, setting.owner, setting.value)
-                for setting in settings
-                if setting.value.lower() in ASYNC_COMMIT_VALUES
-            )
 
 
 def _check_commit_durability(view: DatabaseView) -> Iterator[HealthFinding]:

@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, warning
+from health.postgresql.view import DatabaseView
 from health.probes.watches import TENANT_WATCH
 from health.service_checks import HealthRule
 from health.stalls import report_silent_watches, report_stalls, select_watches
 from health.verdicts import Verdict
-
-if TYPE_CHECKING:
-    from health.kinds.postgresql import DatabaseView
 
 REFUSAL_DETAILS = "/var/lib/postgresql/diverged/.refused"
 OVERUSES = {

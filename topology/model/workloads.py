@@ -1,0 +1,112 @@
+"""What runs in a cloud: shared services, departments, and the templates of their servers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Literal
+
+from pydantic import (
+    Field,
+)
+
+from topology.kind_names import DECLARABLE_KIND_NAMES
+from topology.model.applications import Application
+from topology.model.mysql import MysqlSettings
+from topology.model.rehearsals import DrillConsent
+from topology.model.values import (
+    Count,
+    Duration,
+    Name,
+    ParameterName,
+    ParameterValue,
+    Port,
+    Positive,
+    Size,
+    Strict,
+    Titles,
+    Webhook,
+)
+
+if TYPE_CHECKING:
+    ServiceKind = str
+else:
+    ServiceKind = Literal[DECLARABLE_KIND_NAMES]
+
+
+class FlavorSize(Strict):
+    vcpus: Positive
+    ram_gb: Positive
+    disk_gb: Positive
+
+
+class Opening(Strict):
+    """An ingress rule of a server. `source` is `any`, a zone name, or `department`."""
+
+    port: Port
+    protocol: Literal["tcp", "udp"] = "tcp"
+    source: Name = "department"
+
+
+class Template(Strict):
+    """A server template for applications. `count` is servers per active site, `dr_count` per DR site."""
+
+    flavor: FlavorSize
+    count: Count = 1
+    dr_count: Count = 0
+    zone: Name
+    image: Name = "debian-12"
+    openings: tuple[Opening, ...] = ()
+    volume_gb: Size = 0
+    floating: Annotated[bool, Field(strict=True)] = False
+    title: Titles = Titles()
+
+
+class Service(Strict):
+    """A replicated shared service. `placement` is servers per site; `sync` selects synchronous replication.
+
+    `uses` lists the services it depends on. If a required kind is not listed, the only service of that kind is used.
+    """
+
+    kind: ServiceKind
+    department: Name
+    placement: Mapping[Name, Count]
+    tier: Name | None = None
+    sync: Literal["none", "city"] = "none"
+    uses: tuple[Name, ...] = ()
+    ttl: Duration = 5
+    zone: Name | None = None
+    flavor: FlavorSize = FlavorSize(vcpus=1, ram_gb=1, disk_gb=10)
+    image: Name = "debian-12"
+    volume_gb: Size = 0
+    openings: tuple[Opening, ...] = ()
+    webhook: Webhook | None = None
+    connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190
+    parameters: Mapping[ParameterName, ParameterValue] = {}
+    pooler: Literal["none", "transaction", "session"] = "none"
+    mysql: MysqlSettings | None = None
+    drills: DrillConsent | None = None
+    title: Titles = Titles()
+
+
+class Quota(Strict):
+    """A department's resource quota at each site. Block storage is in GiB."""
+
+    vcpus: Positive
+    ram_gb: Positive
+    disk_gb: Positive
+    servers: Positive = 20
+    volumes: Positive = 20
+    networks: Positive = 10
+    floating_addresses: Count = 5
+    security_group_rules: Positive = 200
+
+
+class Department(Strict):
+    """A tenant, with one OpenStack project at each of its `sites` (all sites if empty)."""
+
+    title: Titles = Titles()
+    renamed_from: Name | None = None
+    owner: Name | None = None
+    quota: Quota
+    sites: tuple[Name, ...] = ()
+    applications: Mapping[Name, Application] = {}
