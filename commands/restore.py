@@ -216,9 +216,10 @@ def show_applied_changes(console: Console, report: RestoreReport) -> None:
     from dr_drills.evidence.report.words import change
 
     for one in report.changes:
-        if one["state"] == "done":
-            console.say(Text(f"done and verified: {change(one).en}", f"已完成并校验：{change(one).zh}"))
-        for name in one["kept"]:
+        if one.state == "done":
+            done = change(one.document())
+            console.say(Text(f"done and verified: {done.en}", f"已完成并校验：{done.zh}"))
+        for name in one.kept:
             console.say(Text(f"the replaced data is kept as {name}", f"被替换的数据保留为 {name}"))
 
 
@@ -253,9 +254,9 @@ def _show_comparison(console: Console, report: RestoreReport) -> None:
     for path, state in report.examples.items():
         label, name = TABLE_STATES["differs" if state == "changed" else state], make_printable(path)
         console.say(Text(f"for example, {name}: {label.en}", f"例如 {name}：{label.zh}"))
-    for todo in map(change, report.changes):
+    for todo in (change(one.document()) for one in report.changes):
         console.say(Text(f"planned change to the live data: {todo.en}", f"将对现网数据执行：{todo.zh}"))
-    if report.plan_sha256 and any(one["second_person"] for one in report.changes):
+    if report.plan_sha256 and report.needs_second_person:
         plan = report.plan_sha256
         console.say(Text(f"a second person must sign plan {plan}", f"需第二人对计划 {plan} 签名"))
 

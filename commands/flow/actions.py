@@ -72,7 +72,7 @@ def print_changes(console: Console, report: RestoreReport) -> int:
     from dr_drills.evidence.report.words import CHANGE_STATES, change
 
     for entry in report.changes:
-        state, what = CHANGE_STATES[entry["state"]], change(entry)
+        state, what = CHANGE_STATES[entry.state], change(entry.document())
         console.say(Text(f"{state.en}: {what.en}", f"{state.zh}：{what.zh}"))
     return finish_report(console, report)
 

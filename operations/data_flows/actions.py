@@ -16,7 +16,7 @@ from govcloud.errors import AnswerNo, OutsideFailed
 from govcloud.text import Text
 from health.probes.data_flows import explain_problem
 from inventories.loading import open_inventory, use_inventory_routes
-from operations.restore.report import RestoreReport, record_restore_run
+from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
 from operations.restore.run import require_second_person
 from operations.restore.service import NoteCallback, RestoreService
 from topology.load import read
@@ -66,18 +66,19 @@ def perform_action(service: RestoreService, flow: str, action: str, *options: st
     raise OutsideFailed(what, code="flow-action-failed", where=flow, fix=fix)
 
 
-def plan_actions(report: RestoreReport, action: str, flows: list[str]) -> str:
+def plan_actions(report: RestoreReport, action: str, flows: list[str], *, second_person: bool) -> str:
     """Add `action` to the report as a planned change for each data flow. Return the digest that an approver signs."""
-    report.changes += [{"action": action, "flow": flow, "state": "not-done", "kept": []} for flow in flows]
+    report.changes += [PlannedChange(action=action, second_person=second_person, flow=flow) for flow in flows]
     report.plan_sha256 = sha256(json.dumps([action, flows]).encode()).hexdigest()
     return report.plan_sha256
 
 
-def perform_change(service: RestoreService, report: RestoreReport, change: dict[str, Any], *options: str) -> None:
+def perform_change(service: RestoreService, report: RestoreReport, change: PlannedChange, *options: str) -> None:
     """Run one planned action on a data flow. It is first journaled as `unknown`, in case this process is killed."""
-    change["state"] = "unknown"
+    change.state = "unknown"
     report.save()
-    change.update(perform_action(service, change["flow"], change["action"], *options), state="done")
+    change.result = perform_action(service, change.flow, change.action, *options)
+    change.state = "done"
     report.save()
 
 
@@ -87,7 +88,7 @@ def overwrite_target(service: RestoreService, approval: Path | None) -> RestoreR
     This can delete rows, so it needs a second person's approval.
     """
     with record_restore_run(service, "resync") as report:
-        plan = plan_actions(report, "resync", [service.name])
+        plan = plan_actions(report, "resync", [service.name], second_person=True)
         report.record_approval(require_second_person(service, plan, approval, "", report.read_used_approvals("resync")))
         perform_change(service, report, report.changes[0])
     return report

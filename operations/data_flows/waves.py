@@ -23,13 +23,14 @@ def run_wave(service: RestoreService, action: str, approval: Path | None) -> Res
     """Run `start`, `cut-over` or `roll-back` on each database of the migration wave `service.name`."""
     cloud, wave, is_cut_over = service.cloud, service.name, action == "cut-over"
     with record_restore_run(service, action) as report:
-        plan = plan_actions(report, action, [flow.name for flow in list_data_flows(cloud) if flow.wave == wave])
+        flows = [flow.name for flow in list_data_flows(cloud) if flow.wave == wave]
+        plan = plan_actions(report, action, flows, second_person=is_cut_over)
         if is_cut_over:
             # A cut-over loses nothing, so its approval also covers repeating it until the approval expires.
             report.record_approval(require_second_person(service, plan, approval, "", set()))
         for change in report.changes:
             window_s = measure_open_window(cloud, wave, datetime.now(UTC)) if is_cut_over else inf
-            service.note(Text(f"{change['flow']}: copying and comparing", f"{change['flow']}：正在复制并比对"))
+            service.note(Text(f"{change.flow}: copying and comparing", f"{change.flow}：正在复制并比对"))
             perform_change(service, report, change, str(window_s))
     return report
 

@@ -45,16 +45,16 @@ def migrate_online(path: Path, flow: ResolvedDataFlow, actions: list[str], note:
             for action in actions:
                 is_timed = action == "cut-over"
                 window_s = measure_open_window(service.cloud, flow.wave, datetime.now(UTC)) if is_timed else inf
-                plan_actions(report, action, [flow.name])
+                plan_actions(report, action, [flow.name], second_person=False)
                 perform_change(service, report, report.changes[-1], str(window_s))
         except (GovcloudError, KeyboardInterrupt) as error:
             if not (isinstance(error, AlreadyCutOver) and "cut-over" in actions):
                 failure = error  # the report records it and does not pass it on
                 raise
             # The primary has finished the cut-over of an earlier command that was killed.
-            report.changes[-1].update(action="cut-over", state="done")
+            report.changes[-1].action, report.changes[-1].state = "cut-over", "done"
             note(Text("the cut-over was already complete", "割接此前已完成"))
     note(Text(f"report: {report.page}", f"报告：{report.page}"))
     if failure:
         raise failure
-    return MigrationResult(report.changes[-1].get("tables", {}), report.seconds, [])
+    return MigrationResult(report.changes[-1].result.get("tables", {}), report.seconds, [])

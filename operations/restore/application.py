@@ -23,7 +23,7 @@ from operations.restore.files import (
     list_service_accounts,
 )
 from operations.restore.plan import BaseBackup
-from operations.restore.report import RestoreReport, locate_restore_lock, record_restore_run
+from operations.restore.report import PlannedChange, RestoreReport, locate_restore_lock, record_restore_run
 from operations.restore.request import RestoreRequest
 from operations.restore.run import approve_changes
 from operations.restore.service import RestoreService, build_choice_error
@@ -38,7 +38,7 @@ class _FileChange:
 
     account: FileAccount
     options: dict[str, Any]
-    entry: dict[str, Any]
+    entry: PlannedChange
 
 
 def select_data(service: RestoreService, path: str) -> tuple[ApplicationData, str]:
@@ -155,8 +155,8 @@ def _compare(
     report.record_files(account, request.at, result)
     if not result["changes"]:
         return None
-    entry: dict[str, Any] = {"action": "restore-files", "database": None, "table": None, "need": account.need}
-    entry |= {"path": f"{account.need}/{under}", "second_person": result["overwrites"], "state": "not-done", "kept": []}
+    details = {"need": account.need, "path": f"{account.need}/{under}"}
+    entry = PlannedChange(action="restore-files", second_person=result["overwrites"], details=details)
     report.changes.append(entry)
     return _FileChange(account, options, entry)
 
@@ -171,7 +171,7 @@ def _copy_beside(tool: FileTool, files: list[_FileChange], request: RestoreReque
 
 
 def _put_back_files(tool: FileTool, change: _FileChange, report: RestoreReport) -> float:
-    change.entry["state"] = "unknown"
+    change.entry.state = "unknown"
     report.save()
     return float(tool.run(change.account, "put_back", **change.options, may_overwrite=bool(report.approval))["began"])
 
@@ -179,7 +179,7 @@ def _put_back_files(tool: FileTool, change: _FileChange, report: RestoreReport) 
 def _remove_new_files(
     service: RestoreService, tool: FileTool, change: _FileChange, until: float, report: RestoreReport
 ) -> None:
-    if change.entry["second_person"]:
+    if change.entry.second_person:
         history = tool.run(change.account, "remove_new", **change.options, until=until)
         if history["bytes"] > history["limit"]:
             label = change.account.label
@@ -189,5 +189,5 @@ def _remove_new_files(
                     f"{label}：历史版本已满，应用无法修改或删除文件；请调大 history_gb",
                 )
             )
-    change.entry["state"] = "done"
+    change.entry.state = "done"
     report.save()

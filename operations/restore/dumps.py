@@ -46,7 +46,7 @@ def load_dump(
         )
         report.plan_sha256 = compared.digest
         review(findings, report)
-        if any(change["second_person"] for change in report.changes):
+        if report.needs_second_person:
             used = report.read_used_approvals()
             report.record_approval(require_second_person(service, str(compared.digest), approval, "", used))
         compared.put_back()

@@ -20,7 +20,7 @@ from govcloud.text import Text, make_printable
 from operations.restore.files import read_answer
 from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
 from operations.restore.progress import describe_progress
-from operations.restore.report import RestoredCopy, RestoreReport
+from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
 from operations.restore.transfer import start_process
@@ -172,9 +172,8 @@ def _plan_replacement(
     """Record the changes that make the live databases match those of the temporary server."""
     live = {name: tables for name, tables in result["live"].items() if tables or table}
     changes = plan_changes({name: own for name, own in result["restored"].items() if own or name in live}, live, table)
-    entries: list[dict[str, Any]] = [
-        {"action": one.action, "database": one.database, "table": table or None}
-        | {"second_person": one.overwrites, "state": "not-done", "kept": []}
+    entries = [
+        PlannedChange(action=one.action, second_person=one.overwrites, database=one.database, table=table)
         for one in changes
     ]
     report.changes += entries
@@ -182,13 +181,13 @@ def _plan_replacement(
     return ComparedDatabase(digest, partial(_put_back, service, host, entries, report))
 
 
-def _put_back(service: RestoreService, host: str, entries: list[dict[str, Any]], report: RestoreReport) -> None:
+def _put_back(service: RestoreService, host: str, entries: list[PlannedChange], report: RestoreReport) -> None:
     for entry in entries:
-        service.note(Text(f"{host}: loading into {entry['database']}", f"{host}：正在载入 {entry['database']}"))
-        entry["state"] = "unknown"
+        service.note(Text(f"{host}: loading into {entry.database}", f"{host}：正在载入 {entry.database}"))
+        entry.state = "unknown"
         report.save()
-        entry["kept"] = run_action(service, host, "put-back", database=entry["database"], table=entry["table"] or "")
-        entry["state"] = "done"
+        entry.kept = run_action(service, host, "put-back", database=entry.database, table=entry.table)
+        entry.state = "done"
 
 
 def remove_scratch(service: RestoreService, host: str) -> None:

@@ -29,7 +29,7 @@ from operations.restore.plan import (
     select_requested,
 )
 from operations.restore.progress import show_progress
-from operations.restore.report import RestoredCopy, RestoreReport
+from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
 from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
@@ -71,10 +71,9 @@ def compare_databases(
         )
         report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
     todo = _plan_put_back(service, request, restored, live)
-    entries: list[dict[str, Any]] = [
-        {"action": change.action, "database": change.database, "table": request.table or None}
-        | {"second_person": change.overwrites, "state": "not-done", "kept": []}
-        for change in todo
+    entries = [
+        PlannedChange(action=one.action, second_person=one.overwrites, database=one.database, table=request.table)
+        for one in todo
     ]
     report.changes += entries
     digest = compute_plan_digest(service.name, request.at, todo) if todo else None
@@ -120,7 +119,7 @@ def _plan_put_back(
 def _put_back(
     service: RestoreService,
     scratch: ScratchCopy,
-    changes: list[tuple[RestoreChange, dict[str, Any]]],
+    changes: list[tuple[RestoreChange, PlannedChange]],
     report: RestoreReport,
 ) -> None:
     if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
@@ -129,20 +128,18 @@ def _put_back(
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
         source = scratch.socket, change.database
         request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
-        if not entry["table"]:
+        if not entry.table:
             request |= _describe_database(service, scratch, change.database) | {"keeps_leases": True}
-        tables = change.tables if entry["table"] else ()
+        tables = change.tables if entry.table else ()
         dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action, *tables)
-        entry["state"] = "unknown"
+        entry.state = "unknown"
         report.save()
         try:
-            entry["kept"] = transfer_dump(
-                dump, service.build_tool_command(primary, "load", "load"), request, service.note
-            )
+            entry.kept = transfer_dump(dump, service.build_tool_command(primary, "load", "load"), request, service.note)
         except (OutsideFailed, KeyboardInterrupt):
-            entry["state"] = "not-done"
+            entry.state = "not-done"
             raise
-        entry["state"] = "done"
+        entry.state = "done"
 
 
 def _describe_database(service: RestoreService, scratch: ScratchCopy, database: str) -> dict[str, Any]:

@@ -26,7 +26,7 @@ from inventories.components import Component
 from inventories.settings.backup import list_wal_archives
 from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
-from operations.restore.report import RestoredCopy, RestoreReport, record_restore_run
+from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport, record_restore_run
 from operations.restore.run import require_second_person
 from operations.restore.scratch import choose_backup, choose_target_timeline
 from operations.restore.service import LONG_TASK_TIMEOUT_S, QUERY_TIMEOUT_S, RestoreService
@@ -89,14 +89,15 @@ def rebuild_cluster(
             confirm()
             others = empty
         else:
-            change: dict[str, Any] = {"action": "rebuild-cluster", "database": service.name, "table": None}
-            change |= {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
+            details = {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
             left_out = {
                 host for host, _ in list_wal_archives(service.inventory.registry, service.name)
             } - service.stanzas.keys()
             may_lose = _has_data(service, source, hosts) or bool(at or left_out)
             _require_space(source, {host: hosts[host] for host in others})
-            change |= {"second_person": may_lose, "state": "not-done", "kept": []}
+            change = PlannedChange(
+                action="rebuild-cluster", second_person=may_lose, database=service.name, details=details
+            )
             report.plan_sha256, report.changes = source.digest, [change]
             show(report)
             if may_lose:
@@ -119,17 +120,17 @@ def _restore_primary(service: RestoreService, source: RebuildSource, report: Res
         lock_cloud_for_recovery(service.home, COMMAND, service.note),
         hold_local_drill_lock(get_drills_directory(service.home), COMMAND),
     ):
-        unsigned = _has_data(service, source, _inspect_hosts(service)) and not change["second_person"]
+        unsigned = _has_data(service, source, _inspect_hosts(service)) and not change.second_person
         if unsigned or _choose_source(service, source.at).digest != source.digest:
             what = Text(
                 "the cluster changed after the rebuild was planned; run the command again",
                 "制定重建计划后集群已有变化；请重试",
             )
             raise GateRefused(what, code="rebuild-plan-stale")
-        change["state"] = "unknown"
+        change.state = "unknown"
         report.save()
-        _replace_cluster_data(service, source, change["kept"])
-        change["state"] = "done"
+        _replace_cluster_data(service, source, change.kept)
+        change.state = "done"
         report.save()
 
 

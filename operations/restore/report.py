@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 from threading import Event
-from typing import Any
+from typing import Any, Literal
 
 from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.evidence.approvals.approval import VerifiedApproval
@@ -48,6 +48,33 @@ class RestoredCopy:
     loaded: str | None = None
 
 
+@dataclass(kw_only=True)
+class PlannedChange:
+    """One change to live data, and how far it got. Save the report with the state `unknown` before making it.
+
+    `second_person` says whether it needs an approval; it has no default, so that no plan can omit it. `details` further
+    describe what is restored, `kept` names the saved copies of replaced data, and `result` has a data flow's figures.
+    """
+
+    action: str
+    second_person: bool
+    database: str = ""
+    table: str = ""
+    flow: str = ""
+    details: Mapping[str, str] = field(default_factory=dict)
+    state: Literal["not-done", "unknown", "done"] = "not-done"
+    kept: list[str] = field(default_factory=list)
+    result: Mapping[str, Any] = field(default_factory=dict)
+
+    def document(self) -> dict[str, Any]:
+        """Return the change as journals and reports store it. The format for data flows has no `second_person`."""
+        progress = {"state": self.state, "kept": self.kept}
+        if self.flow:
+            return {"action": self.action, "flow": self.flow, **progress, **self.result}
+        target = {"database": self.database or None, "table": self.table or None, **self.details}
+        return {"action": self.action, **target, "second_person": self.second_person, **progress}
+
+
 @dataclass
 class RestoreReport:
     """The progress and result of a restore. `exit_code` means "outcome unknown" until the end, in case of a crash."""
@@ -61,13 +88,17 @@ class RestoreReport:
     beside: list[str] = field(default_factory=list)
     plan_sha256: str | None = None
     approval: dict[str, Any] | None = None
-    changes: list[dict[str, Any]] = field(default_factory=list)
+    changes: list[PlannedChange] = field(default_factory=list)
     errors: list[dict[str, str]] = field(default_factory=list)
     examples: dict[str, str] = field(default_factory=dict)
 
     @property
     def service(self) -> str:
         return str(self.journal.events[0].data["service"])
+
+    @property
+    def needs_second_person(self) -> bool:
+        return any(change.second_person for change in self.changes)
 
     @property
     def page(self) -> str:
@@ -115,7 +146,10 @@ class RestoreReport:
 
     def _state(self) -> dict[str, Any]:
         own = {name: value for name, value in vars(self).items() if name not in {"journal", "examples"}}
-        return own | {"copies": [asdict(copy) for copy in self.copies]}
+        return own | {
+            "copies": [asdict(copy) for copy in self.copies],
+            "changes": [change.document() for change in self.changes],
+        }
 
 
 def locate_restore_lock(home: StateDirectory, name: str) -> Path:

@@ -50,7 +50,7 @@ def run_restore(
 
 def approve_changes(service: RestoreService, request: RestoreRequest, report: RestoreReport) -> None:
     """Require and record a second person's approval if a planned change replaces live data. Raises GateRefused."""
-    if any(change["second_person"] for change in report.changes):
+    if report.needs_second_person:
         plan, retry_options = str(report.plan_sha256), f"--at {request.at.isoformat()} "
         report.record_approval(
             require_second_person(service, plan, request.approval, retry_options, report.read_used_approvals())

@@ -87,7 +87,7 @@ def test_files_come_back_before_the_rows_and_leave_after_them(hosts: Hosts) -> N
     report = hosts.restore(put_back=True, approval=hosts.sign(refused.plan_sha256))
 
     assert (report.exit_code, list_actions(hosts)) == (0, ["compare", "put_back", "database", "remove_new"])
-    assert {change["state"] for change in report.changes} == {"done"}
+    assert {change.state for change in report.changes} == {"done"}
     assert report.examples == {"scans/张三.pdf": "missing"}
     for file in report.journal.folder.iterdir():
         assert "张三" not in file.read_text()

@@ -94,7 +94,7 @@ def test_all_members_are_stopped_before_the_restored_one_starts(service) -> None
     assert verbs == ["unpack", *["stop"] * 3, *["set_aside"] * 3, *["reset_store"] * 2, "install", *["start"] * 3]
     assert [change[1:] for change in service.done if change[0] == "reset_store"] == [(WEST, "7"), (FAR, "")]
     assert next(change for change in service.done if change[0] == "start") == ("start", EAST)
-    assert (report.exit_code, service.requests[0]["repository"], len(report.changes[0]["kept"])) == (
+    assert (report.exit_code, service.requests[0]["repository"], len(report.changes[0].kept)) == (
         0,
         "files-east-1",
         3,

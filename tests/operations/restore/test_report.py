@@ -15,7 +15,7 @@ from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.home import get_state_directory
 from govcloud.text import Text
 from operations.restore.plan import TableComparison
-from operations.restore.report import RestoredCopy, record_restore_run
+from operations.restore.report import PlannedChange, RestoredCopy, record_restore_run
 from tests.inventories import clouds
 
 REASON = Text("no", "不")
@@ -67,10 +67,38 @@ def test_rehearsal_passes_only_with_equal_tables_from_everywhere(service, states
     assert ("&lt;deeds&gt;" in (folder / "report.html").read_text()) is bool(states)
 
 
+@pytest.mark.parametrize(
+    ("fields", "stored"),
+    [
+        (
+            {"action": "replace-rows", "database": "d", "table": "t", "state": "done", "kept": ["old"]},
+            '{"action": "replace-rows", "database": "d", "table": "t", "second_person": true, "state": "done", "kept": ["old"]}',
+        ),
+        (
+            {"action": "restore-files", "details": {"need": "n", "path": "n/"}},
+            '{"action": "restore-files", "database": null, "table": null, "need": "n", "path": "n/", "second_person": true, "state": "not-done", "kept": []}',
+        ),
+        (
+            {"action": "resync", "flow": "f", "state": "done", "result": {"rows": 2}},
+            '{"action": "resync", "flow": "f", "state": "done", "kept": [], "rows": 2}',
+        ),
+    ],
+)
+def test_planned_change_keeps_its_stored_format(service, fields, stored) -> None:
+    """Scripts read these keys, and a later restore reads `state` to refuse an approval that was used."""
+    with record_restore_run(service, "restore") as report:
+        report.changes = [PlannedChange(second_person=True, **fields)]
+
+    assert json.dumps(report.document()["changes"]) == f"[{stored}]"
+    assert report.journal.events[-1].data["state"]["changes"] == [json.loads(stored)]
+
+
 def test_unfinished_run_is_unknown(service) -> None:
     """After SIGKILL, a change may or may not have been made."""
     with record_restore_run(service, "restore") as report:
-        report.changes = [{"action": "create-table", "database": "d", "table": "t", "state": "unknown", "kept": []}]
+        report.changes = [
+            PlannedChange(action="create-table", second_person=False, database="d", table="t", state="unknown")
+        ]
         report.save()
         document = derive_report(report.journal.folder)
 
