@@ -164,15 +164,16 @@ def restore_to_time(console: Console, service: RestoreService, request: RestoreR
 def rebuild_cluster(
     console: Console, service: RestoreService, at: datetime | None, approval: Path | None, *, yes: bool
 ) -> int:
+    from operations.restore.engines import CLUSTER_REBUILDERS, REBUILD_TIME_FINDERS
     from operations.restore.request import RestoreRequest
 
-    if service.engine.REBUILDS_BY_RESTORE:
-        request = RestoreRequest(at or service.engine.find_rebuild_time(service), put_back=True, approval=approval)
+    if find_time := REBUILD_TIME_FINDERS.get(service.kind):
+        request = RestoreRequest(at or find_time(service), put_back=True, approval=approval)
         return restore_to_time(console, service, request, yes=yes)
     confirm = partial(
         require_confirmation, console, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes
     )
-    report = service.engine.rebuild_cluster(service, at, approval, partial(_show_comparison, console), confirm)
+    report = CLUSTER_REBUILDERS[service.kind](service, at, approval, partial(_show_comparison, console), confirm)
     show_applied_changes(console, report)
     for copy in report.copies:
         console.say(Text(f"last restored transaction: {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))

@@ -29,7 +29,7 @@ def load_data(
     from commands.restore import finish_report, require_confirmation, show_applied_changes
     from operations.load_files import load_files
     from operations.restore.dumps import find_dump_target, load_dump
-    from operations.restore.engines import load_engine
+    from operations.restore.engines import DUMP_LOADERS
     from operations.restore.service import open_application
 
     found: dict[str, list[str]] = {}
@@ -44,7 +44,7 @@ def load_data(
     with open_application(path, name, "", console.note) as application:
         if (database := find_dump_target(application, need)) is None:
             return _show_loaded_files(console, load_files(application, need, source), source)
-        labels = load_engine(application.cloud, str(database.service)).DUMP_FINDINGS
+        labels = DUMP_LOADERS[application.cloud.services[str(database.service)].kind].DUMP_FINDINGS
         report = load_dump(application, database, source, approval, partial(review, labels))
     show_applied_changes(console, report)
     return finish_report(console, report, findings=found)

@@ -16,8 +16,8 @@ from govcloud.errors import AnswerNo, OutsideFailed
 from govcloud.text import Text
 from health.probes.data_flows import explain_problem
 from inventories.loading import open_inventory, use_inventory_routes
+from operations.restore.approval import require_second_person
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
-from operations.restore.run import require_second_person
 from operations.restore.service import NoteCallback, RestoreService
 from topology.load import read
 

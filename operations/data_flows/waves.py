@@ -10,8 +10,8 @@ from dr_drills.drills.window import find_next_scheduled_time
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from operations.data_flows.actions import perform_change, plan_actions
+from operations.restore.approval import require_second_person
 from operations.restore.report import RestoreReport, record_restore_run
-from operations.restore.run import require_second_person
 from operations.restore.service import RestoreService
 from topology.derived.data_flows import list_data_flows
 from topology.language.time_zones import add_time_zone

@@ -14,7 +14,8 @@ from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.locks import hold_cloud_lock
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from operations.restore.engines import load_engine
+from operations.restore.approval import approve_changes
+from operations.restore.engines import CACHE_FLUSHERS, RESTORE_ENGINES
 from operations.restore.files import (
     ApplicationData,
     FileAccount,
@@ -25,7 +26,6 @@ from operations.restore.files import (
 from operations.restore.plan import BaseBackup
 from operations.restore.report import PlannedChange, RestoreReport, locate_restore_lock, record_restore_run
 from operations.restore.request import RestoreRequest
-from operations.restore.run import approve_changes
 from operations.restore.service import RestoreService, build_choice_error
 from topology.derived.applications import find_application
 
@@ -71,10 +71,11 @@ def list_restore_points(
         accounts, backups = list(data.accounts), dict[str, list[BaseBackup] | Unknown]()
         for name in (names := dict(data.databases)):
             database = service.select_database(name)
-            found = database.engine.list_backups(database)
+            found = RESTORE_ENGINES[database.kind].list_backups(database)
             backups |= {f"{name}: {host}" if len(names) > 1 else host: own for host, own in found.items()}
     else:
-        accounts, backups = list_service_accounts(service.cloud, service.name), service.engine.list_backups(service)
+        accounts = list_service_accounts(service.cloud, service.name)
+        backups = RESTORE_ENGINES[service.kind].list_backups(service)
     tool, histories = FileTool(service), dict[FileAccount, dict[str, Any] | None]()
     for account in accounts:
         try:
@@ -101,7 +102,7 @@ def restore_application(
             for name in sorted({name for name, _ in data.databases}):
                 stack.enter_context(hold_cloud_lock(locate_restore_lock(service.home, name), "restore"))
             databases = [
-                one.engine.compare_databases(one, names, request, report, stack)
+                RESTORE_ENGINES[one.kind].compare_databases(one, names, request, report, stack)
                 for one, names in _group_databases(service, data)
             ]
             if report.changes:
@@ -128,7 +129,7 @@ def _group_databases(service: RestoreService, data: ApplicationData) -> list[tup
     """Return the restores of databases. An engine with one temporary server restores all of its own at once."""
     groups: dict[tuple[str, str], list[str]] = {}
     for name, database in data.databases:
-        is_shared = load_engine(service.cloud, name).SHARES_SCRATCH
+        is_shared = RESTORE_ENGINES[service.cloud.services[name].kind].SHARES_SCRATCH
         groups.setdefault((name, "" if is_shared else database), []).append(database)
     return [(service.select_database(name), databases) for (name, _), databases in groups.items()]
 
@@ -137,7 +138,7 @@ def _flush_caches(service: RestoreService) -> None:
     """Empty the application's caches, which describe the data that has just been replaced."""
     application = find_application(service.cloud, service.name)
     for need in application.list_needs("cache") if application else ():
-        load_engine(service.cloud, str(need.provider)).flush_cache(service, need)
+        CACHE_FLUSHERS[service.cloud.services[str(need.provider)].kind].flush_cache(service, need)
 
 
 def _compare(

@@ -10,9 +10,9 @@ from pathlib import Path
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from operations.restore.engines import load_engine
+from operations.restore.approval import require_second_person
+from operations.restore.engines import DUMP_LOADERS
 from operations.restore.report import RestoreReport, record_restore_run
-from operations.restore.run import require_second_person
 from operations.restore.service import RestoreService
 from topology.derived.applications import ResolvedNeed, find_application
 
@@ -24,7 +24,7 @@ def find_dump_target(service: RestoreService, key: str) -> ResolvedNeed | None:
     application = find_application(service.cloud, service.name)
     needs = application.list_needs("database") if application else ()
     return next(
-        (one for one in needs if one.key == key and load_engine(service.cloud, str(one.service)).LOADS_DUMPS), None
+        (one for one in needs if one.key == key and service.cloud.services[str(one.service)].kind in DUMP_LOADERS), None
     )
 
 
@@ -41,7 +41,7 @@ def load_dump(
     """
     service = application.select_database(str(need.service))
     with record_restore_run(service, "restore") as report, ExitStack() as stack:
-        compared, findings = service.engine.compare_dump(
+        compared, findings = DUMP_LOADERS[service.kind].compare_dump(
             service, need.storage_name, _read_chunks(source), report, stack
         )
         report.plan_sha256 = compared.digest

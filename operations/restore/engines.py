@@ -1,18 +1,64 @@
-"""Finds the module that does a restore's work for one kind of service."""
+"""What a restore needs from each kind of service, and the modules that provide it."""
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import ExitStack
+from typing import Protocol
 
-from topology.derived.service_kind import import_kind_module
-from topology.model import Cloud
+from govcloud.parallel import Unknown
+from govcloud.text import Text
+from operations.restore import mysql, postgresql, rebuild, redis
+from operations.restore.plan import BaseBackup
+from operations.restore.report import RestoreReport
+from operations.restore.request import ComparedDatabase, RestoreRequest
+from operations.restore.service import RestoreService
+from topology.derived.applications import ResolvedNeed
 
 
-def load_engine(cloud: Cloud, service: str) -> Any:
-    """Return the module of this package that is named after a service's kind.
+class RestoreEngine(Protocol):
+    """The module that restores one kind of database."""
 
-    A database's module has `list_backups`, `rehearse_databases` and `compare_databases`, which gets several names at
-    once only with `SHARES_SCRATCH`. With `REBUILDS_BY_RESTORE` it has `find_rebuild_time`, and otherwise
-    `rebuild_cluster`. With `LOADS_DUMPS` it has `compare_dump` and `DUMP_FINDINGS`. A cache's module has `flush_cache`.
-    """
-    return import_kind_module(__package__, cloud.services[service].kind)
+    SHARES_SCRATCH: bool
+    """Whether one temporary server holds several databases. If not, `compare_databases` gets at most one name."""
+
+    def list_backups(self, service: RestoreService, /) -> dict[str, list[BaseBackup] | Unknown]: ...
+
+    def compare_databases(
+        self,
+        service: RestoreService,
+        names: Sequence[str],
+        request: RestoreRequest,
+        report: RestoreReport,
+        stack: ExitStack,
+    ) -> ComparedDatabase:
+        """Restore into a temporary server that lasts as long as `stack`, and record the comparison and the plan."""
+
+    def rehearse_databases(self, service: RestoreService, report: RestoreReport) -> None:
+        """Checksum the live databases, restore that state from the backups, and record the comparisons."""
+
+
+class DumpLoader(Protocol):
+    """The module that loads a department's dump into one kind of database."""
+
+    DUMP_FINDINGS: dict[str, Text]
+
+    def compare_dump(
+        self, service: RestoreService, database: str, dump: Iterable[bytes], report: RestoreReport, stack: ExitStack
+    ) -> tuple[ComparedDatabase, dict[str, list[str]]]:
+        """Try a dump in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
+
+
+class CacheFlusher(Protocol):
+    """The module that empties one kind of cache after a restore."""
+
+    def flush_cache(self, service: RestoreService, need: ResolvedNeed) -> None: ...
+
+
+RESTORE_ENGINES: Mapping[str, RestoreEngine] = {"mysql": mysql, "postgresql": postgresql}
+DUMP_LOADERS: Mapping[str, DumpLoader] = {"mysql": mysql}
+CACHE_FLUSHERS: Mapping[str, CacheFlusher] = {"redis": redis}
+
+# After the loss of all volumes, a database either has a procedure of its own, or names the time for a normal restore.
+CLUSTER_REBUILDERS = {"postgresql": rebuild.rebuild_cluster}
+REBUILD_TIME_FINDERS = {"mysql": mysql.find_rebuild_time}

@@ -26,7 +26,7 @@ from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
 from operations.restore.transfer import start_process
 from topology.derived.applications import list_needs_of_service
 
-SHARES_SCRATCH = REBUILDS_BY_RESTORE = LOADS_DUMPS = True
+SHARES_SCRATCH = True
 DUMP_FINDINGS = {
     "engine": Text(
         "converted to InnoDB, because only that engine is replicated", "已转换为 InnoDB，因为只有该引擎会被复制"

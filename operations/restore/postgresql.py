@@ -14,7 +14,6 @@ from typing import Any
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
-from operations.restore import rebuild
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
     BaseBackup,
@@ -35,9 +34,8 @@ from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_s
 from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
 from operations.restore.transfer import transfer_dump
 
-SHARES_SCRATCH = REBUILDS_BY_RESTORE = LOADS_DUMPS = False
+SHARES_SCRATCH = False
 CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和，已读取：")
-rebuild_cluster = rebuild.rebuild_cluster
 list_backups = RestoreService.list_backups
 
 

@@ -24,10 +24,10 @@ from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from inventories.components import Component
 from inventories.settings.backup import list_wal_archives
+from operations.restore.approval import require_second_person
 from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport, record_restore_run
-from operations.restore.run import require_second_person
 from operations.restore.scratch import choose_backup, choose_target_timeline
 from operations.restore.service import LONG_TASK_TIMEOUT_S, QUERY_TIMEOUT_S, RestoreService
 from stacks.rollout.recovery_lock import lock_cloud_for_recovery

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from dr_drills.drills.publish import publish_metrics
 from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
+from operations.restore.engines import RESTORE_ENGINES
 from operations.restore.files import FileTool, list_service_accounts
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.service import RestoreService
@@ -16,7 +17,7 @@ from topology.derived.history import list_history_limits
 def rehearse_restore(service: RestoreService) -> RestoreReport:
     """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
     with record_restore_run(service, "rehearsal") as report:
-        service.engine.rehearse_databases(service, report)
+        RESTORE_ENGINES[service.kind].rehearse_databases(service, report)
         _verify_files(service, report)
         if mismatched := [
             restored.repository for restored in report.copies if any(table.state != "same" for table in restored.tables)

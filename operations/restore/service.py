@@ -23,7 +23,6 @@ from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.settings.backup import list_wal_archives
-from operations.restore.engines import load_engine
 from operations.restore.plan import BaseBackup
 from playbooks.controller.readiness import ssh_command
 from topology.addressing.ledger import load_address_plan
@@ -62,9 +61,9 @@ class RestoreService:
     is_application: bool = False
 
     @property
-    def engine(self) -> Any:
-        """The module of this package for the kind of this database service. An application has none."""
-        return load_engine(self.cloud, self.name)
+    def kind(self) -> str:
+        """The kind of this database service. An application has none."""
+        return self.cloud.services[self.name].kind
 
     def select_database(self, name: str) -> RestoreService:
         """Return the same access for a database service. Raises InputInvalid or WrongUsage without a repository."""

@@ -45,7 +45,7 @@ class Hosts:
 
     def select_database(self, name: str) -> Any:
         tools = {"run_tool": lambda host, *_, **__: survey(checksum=host), "build_tool_command": lambda *argv: argv}
-        return SimpleNamespace(name=name, note=print, engine=postgresql, find_primary=lambda: "primary", **tools)
+        return SimpleNamespace(name=name, note=print, kind="postgresql", find_primary=lambda: "primary", **tools)
 
     def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         self.steps.append(f"{argv[3]} {host}")

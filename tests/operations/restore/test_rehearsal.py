@@ -25,7 +25,7 @@ class LocalService:
     """A `RestoreService` whose primary and repository are this machine. `restores` counts the restored clusters."""
 
     name, cloud, home, stanzas = "db", None, None, {"store": ["db"]}
-    engine = postgresql
+    kind = "postgresql"
     fleet = SimpleNamespace(get_host=lambda _: SimpleNamespace(backup=SimpleNamespace(stanza="db")))
     inventory = SimpleNamespace(registry=SimpleNamespace(of_kind=lambda _: ()))
 

@@ -23,7 +23,7 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
     cloud, path, loaded = clouds.hosts().cloud, tmp_path / "city.yaml", []
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
     service = SimpleNamespace(
-        name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, engine=postgresql
+        name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, kind="postgresql"
     )
     service.find_primary, service.build_tool_command = lambda: "primary", lambda *args: args
     service.run_tool = lambda host, *_, **__: survey(checksum=host)
