@@ -1,17 +1,56 @@
-"""Finds the module that runs the engine of a database or cache in the test network."""
+"""What a test failover needs from each kind of database and cache, and the modules that provide it."""
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Protocol
 
-from topology.derived.service_kind import import_kind_module
+from dr_drills.evidence.isolated_failovers import CopiedData
+from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings.disk import DataDirectory
+from operations.isolated_failover import mysql, postgresql, redis
+from operations.isolated_failover.hosts import IsolatedHosts
+from operations.isolated_failover.plan import PlannedTestServer
+from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.roles import RoleRunner
+from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
 
 
-def load_engine(cloud: Cloud, service: str) -> Any:
-    """Return the module of this package that is named after a service's kind.
+class IsolatedDatabase(Protocol):
+    """The module that runs one kind of database in the test network, and fills it from production."""
 
-    A database's has `DATA`, `list_backup_readers`, `list_packages`, `measure_databases`, `start_server` and
-    `copy_databases`. A cache's has `PACKAGES` and `start_cache`.
-    """
-    return import_kind_module(__package__, cloud.services[service].kind)
+    DATA: DataDirectory
+
+    def list_backup_readers(self, registry: HostRegistry, service: str) -> list[PlannedHost]: ...
+
+    def list_packages(self, cloud: Cloud, service: str, needs: Iterable[ResolvedNeed], /) -> tuple[str, ...]: ...
+
+    def measure_databases(self, production: ProductionCloud, copy: PlannedTestServer) -> int:
+        """Return the bytes to copy. Raises GateRefused if the DR site has no usable replica or backup."""
+
+    def start_server(self, production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None: ...
+
+    def copy_databases(
+        self, production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts
+    ) -> Iterator[CopiedData]: ...
+
+
+class IsolatedCache(Protocol):
+    """The module that starts one kind of cache, empty, on an application's test server."""
+
+    PACKAGES: tuple[str, ...]
+
+    def start_cache(self, need: ResolvedNeed, copy: PlannedTestServer, roles: RoleRunner) -> None: ...
+
+
+ISOLATED_DATABASES: Mapping[str, IsolatedDatabase] = {"mysql": mysql, "postgresql": postgresql}
+ISOLATED_CACHES: Mapping[str, IsolatedCache] = {"redis": redis}
+
+
+def get_database_engine(cloud: Cloud, service: str) -> IsolatedDatabase:
+    return ISOLATED_DATABASES[cloud.services[service].kind]
+
+
+def get_cache_engine(cloud: Cloud, need: ResolvedNeed) -> IsolatedCache:
+    return ISOLATED_CACHES[cloud.services[str(need.spec.cache)].kind]

@@ -13,7 +13,6 @@ from inventories.dependencies import find_dependency
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import mysql
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.packages import REPOSITORY, read_role_packages
 from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.production import (
     ProductionCloud,
@@ -21,7 +20,7 @@ from operations.isolated_failover.production import (
     build_serving_error,
     build_undeployed_error,
 )
-from operations.isolated_failover.roles import RoleRunner
+from operations.isolated_failover.roles import REPOSITORY, RoleRunner, read_role_packages
 from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.mysql import remove_scratch, run_action
 from topology.derived.applications import ResolvedNeed

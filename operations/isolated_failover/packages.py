@@ -8,18 +8,15 @@ from collections.abc import Iterable
 from hashlib import sha256
 from pathlib import Path
 
-import yaml
-
 from operations.isolated_failover.credentials import IsolatedCredentials
-from operations.isolated_failover.engines import load_engine
+from operations.isolated_failover.engines import get_cache_engine, get_database_engine
 from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
+from operations.isolated_failover.roles import REPOSITORY, read_role_packages
 from operations.isolated_failover.streams import send_files
-from playbooks.controller.runner import PLAYBOOKS_DIR
 from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
 
-REPOSITORY = "/var/lib/govcloud-packages"
 APT_TIMEOUT_S = 3600.0
 APT_SETTINGS = """\
 Dir::Etc::sourcelist "/etc/apt/govcloud.list";
@@ -81,20 +78,18 @@ def _list_installation_steps(
     """Return the packages of each `apt-get install` on a test server. Ansible roles run all but the first install."""
     own: list[tuple[str, ...]]
     if copy.kind == "database":
-        packages = load_engine(cloud, copy.service).list_packages(cloud, copy.service, plan.list_needs(copy.service))
+        packages = get_database_engine(cloud, copy.service).list_packages(
+            cloud, copy.service, plan.list_needs(copy.service)
+        )
         own = [(*BASE_PACKAGES, *packages)]
     elif copy.kind == "store":
         own = [BASE_PACKAGES, read_role_packages("object_store")]
     else:
         application = next(one for one in plan.applications if one.name == copy.service)
-        engines = (load_engine(cloud, str(need.spec.cache)) for need in application.list_needs("cache"))
+        engines = (get_cache_engine(cloud, need) for need in application.list_needs("cache"))
         program, caches = application.spec.program, dict.fromkeys(name for one in engines for name in one.PACKAGES)
         own = [(*BASE_PACKAGES, *caches), read_role_packages("application"), tuple(program.packages if program else ())]
     return [*filter(None, own), *([read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
-
-
-def read_role_packages(role: str) -> tuple[str, ...]:
-    return tuple(yaml.safe_load((PLAYBOOKS_DIR / "roles" / role / "packages.yml").read_bytes())["debian"])
 
 
 def _build_settings(copy: PlannedTestServer, credentials: IsolatedCredentials, folder: Path) -> dict[str, Path | str]:

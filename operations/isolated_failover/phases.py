@@ -13,8 +13,10 @@ from threading import Event
 from dr_drills.evidence.isolated_failovers import IsolatedApplicationResult
 from dr_drills.evidence.journal.event import EventKind
 from govcloud.errors import AnswerNo, OutsideFailed
+from inventories.settings import application, object_store
+from inventories.settings.disk import DataDirectory
 from operations.isolated_failover.credentials import IsolatedCredentials
-from operations.isolated_failover.engines import load_engine
+from operations.isolated_failover.engines import get_cache_engine, get_database_engine
 from operations.isolated_failover.hosts import IsolatedHosts, call_concurrently, open_isolated_hosts
 from operations.isolated_failover.isolation import list_outside_targets, require_no_defects, verify_isolation
 from operations.isolated_failover.objects import copy_objects
@@ -29,6 +31,11 @@ from stacks.isolated_network.audit import list_isolation_defects
 from stacks.isolated_network.build import BuiltNetwork, NetworkBuilder
 from stacks.isolated_network.spec import IsolatedNetworkSpec
 from topology.derived.applications import DeclaredApplication
+
+DATA_DIRECTORIES = {
+    "store": DataDirectory(object_store.DATA.path, ("govcloud-objects",)),
+    "application": application.DATA,
+}
 
 
 @dataclass(frozen=True)
@@ -75,7 +82,9 @@ class IsolatedNetwork:
             for copy in (*production.plan.list_copies("database"), *production.plan.list_copies("store")):
                 record.save(EventKind.STEP_INTENT, f"copy {copy.service}", source_host=copy.source_host)
                 is_store = copy.kind == "store"
-                copy_data = copy_objects if is_store else load_engine(production.cloud, copy.service).copy_databases
+                copy_data = (
+                    copy_objects if is_store else get_database_engine(production.cloud, copy.service).copy_databases
+                )
                 record.result.copies.extend(copy_data(production, copy, self.hosts))
         with record.record_phase("start"):
             calls = {one.name: partial(self._start_application, one) for one in production.plan.applications}
@@ -85,9 +94,10 @@ class IsolatedNetwork:
     def _install_server(self, copy: PlannedTestServer) -> None:
         production, credentials = self.test.production, self.test.credentials
         install_base_packages(production.cloud, production.plan, copy, self.hosts, credentials, self.test.bundle)
-        self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name))
+        data = DATA_DIRECTORIES.get(copy.kind) or get_database_engine(production.cloud, copy.service).DATA
+        self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name), data)
         if copy.kind == "database":
-            load_engine(production.cloud, copy.service).start_server(production, copy, self.roles)
+            get_database_engine(production.cloud, copy.service).start_server(production, copy, self.roles)
 
     def _start_application(self, application: DeclaredApplication) -> IsolatedApplicationResult:
         copy, run = self.test.production.plan.get_copy(application.name), self.record.result
@@ -96,7 +106,7 @@ class IsolatedNetwork:
         result = IsolatedApplicationResult(name=application.name, address=copy.address, data_age_s=age_s)
         try:
             for need in application.list_needs("cache"):
-                load_engine(self.test.production.cloud, str(need.spec.cache)).start_cache(need, copy, self.roles)
+                get_cache_engine(self.test.production.cloud, need).start_cache(need, copy, self.roles)
             self.roles.start_application(copy)
         except OutsideFailed as error:
             result.verdict, result.reason = "fail", error_to_stored_message(error)

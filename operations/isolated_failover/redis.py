@@ -6,7 +6,7 @@ from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.roles import RoleRunner, build_application_variables
 from topology.derived.applications import ResolvedNeed
 
-PACKAGES = ("redis-tools",)
+PACKAGES: tuple[str, ...] = ("redis-tools",)
 TIMEOUT_S = 120.0
 # The program is the server when it is called by that name.
 START = """set -e; umask 077; cat >"/run/$0.conf"; ln -sf /usr/bin/redis-check-rdb /usr/local/bin/redis-server

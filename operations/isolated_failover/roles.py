@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from threading import Event
 from typing import Any
 
+import yaml
+
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text, make_printable
 from inventories.ansible import mark_unsafe, ssh_options
@@ -18,18 +20,17 @@ from inventories.loading import LoadedInventory
 from inventories.settings import application, object_store
 from inventories.settings.disk import DataDirectory
 from operations.isolated_failover.credentials import IsolatedCredentials
-from operations.isolated_failover.engines import load_engine
 from operations.isolated_failover.hosts import IsolatedHosts
-from operations.isolated_failover.packages import REPOSITORY
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from playbooks.controller.events import AnsibleEvent, TaskOutcome, TaskResult
 from playbooks.controller.failure_hints import sanitize_reason, suggest_fix
-from playbooks.controller.runner import AnsibleRun, run_plays
+from playbooks.controller.runner import PLAYBOOKS_DIR, AnsibleRun, run_plays
 
-DATA_DIRECTORIES = {
-    "store": DataDirectory(object_store.DATA.path, ("govcloud-objects",)),
-    "application": application.DATA,
-}
+REPOSITORY = "/var/lib/govcloud-packages"
+
+
+def read_role_packages(role: str) -> tuple[str, ...]:
+    return tuple(yaml.safe_load((PLAYBOOKS_DIR / "roles" / role / "packages.yml").read_bytes())["debian"])
 
 
 def build_application_variables(
@@ -85,11 +86,10 @@ class RoleRunner:
     credentials: IsolatedCredentials
     stop: Event
 
-    def prepare_storage(self, copy: PlannedTestServer, volume: str | None) -> None:
+    def prepare_storage(self, copy: PlannedTestServer, volume: str | None, data: DataDirectory) -> None:
         """Mount a test server's volume and, if the server is an object store, start it with no data."""
         roles, variables = [], dict[str, Any]()
         if volume:
-            data = DATA_DIRECTORIES.get(copy.kind) or load_engine(self.inventory.cloud, copy.service).DATA
             size = self.inventory.cloud.services[copy.service].volume_gb
             roles.append("disk")
             variables |= {

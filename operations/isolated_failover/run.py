@@ -36,14 +36,14 @@ from inventories.process_dirs import own_process_dir
 from inventories.runtime import write_private
 from inventories.ssh_keys import derive_public_key, generate_ssh_key
 from operations.isolated_failover.credentials import create_credentials
-from operations.isolated_failover.engines import load_engine
+from operations.isolated_failover.engines import get_database_engine
 from operations.isolated_failover.hosts import KEY_FILE
 from operations.isolated_failover.inspection import locate_access_folders, write_access_folders
 from operations.isolated_failover.lease import acquire_site_lease, hold_lease
 from operations.isolated_failover.network_spec import build_network_spec
 from operations.isolated_failover.objects import measure_objects
 from operations.isolated_failover.phases import PreparedTest, build_isolated_network
-from operations.isolated_failover.plan import plan_isolated_failover
+from operations.isolated_failover.planner import plan_isolated_failover
 from operations.isolated_failover.production import ProductionCloud
 from operations.isolated_failover.record import IsolatedRunRecord, list_untested, upload_test_records
 from operations.isolated_failover.removal import LeftoverRemover, build_busy_error, connect_to_site
@@ -149,7 +149,7 @@ def _prepare_test(
     if (bundle := find_bundle(cloud, topology_dir)) is None:
         raise bundle_missing_error(production.path)
     sizes = {
-        copy.service: load_engine(cloud, copy.service).measure_databases(production, copy)
+        copy.service: get_database_engine(cloud, copy.service).measure_databases(production, copy)
         for copy in plan.list_copies("database")
     }
     sizes |= {copy.service: measure_objects(production, copy) for copy in plan.list_copies("store")}

@@ -11,7 +11,8 @@ from govcloud.errors import GovcloudError
 from operations.isolated_failover import isolation
 from operations.isolated_failover.isolation import list_outside_targets, verify_isolation
 from operations.isolated_failover.on_hosts.try_connections import try_connections
-from operations.isolated_failover.plan import ACCESS_SERVER, plan_isolated_failover
+from operations.isolated_failover.plan import ACCESS_SERVER
+from operations.isolated_failover.planner import plan_isolated_failover
 from tests.operations.isolated_failover.cloud import PORTAL, build_registry
 
 REGISTRY = build_registry()

@@ -15,7 +15,8 @@ from inventories.fleet import Fleet
 from operations.isolated_failover.credentials import create_credentials
 from operations.isolated_failover.network_spec import build_network_spec
 from operations.isolated_failover.packages import select_package_files
-from operations.isolated_failover.plan import SUBNET_CANDIDATES, plan_isolated_failover
+from operations.isolated_failover.plan import SUBNET_CANDIDATES
+from operations.isolated_failover.planner import plan_isolated_failover
 from operations.isolated_failover.probing import redirect_application
 from operations.isolated_failover.roles import build_application_variables, build_store_variables
 from stacks.names import flavor_name
