@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabPowerControl
-from dr_drills.failover.drivers import DatabaseDriver, ServiceDrivers, load_driver_class
+from dr_drills.failover.drivers import DatabaseDriver, ServiceDrivers
+from dr_drills.failover.engines import DRIVER_CLASSES
 from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.interfaces import PowerControl
@@ -153,7 +154,7 @@ def build_database_driver(
     power = LabPowerControl(connection.lab.injector, power) if connection.lab else power
     kinds = {host.service: host.kind for host in connection.fleet.hosts if get_kind_spec(host.kind).is_database}
     drivers = {
-        kind: load_driver_class(kind)(
+        kind: DRIVER_CLASSES[kind](
             *(connection.fleet, connection.credentials, connection.observer),
             fencer=connection.fencer,
             hosts=connection.hosts,

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_errors import build_monitoring_lost_error, build_real_failure_error
+from dr_drills.failover.observe.engines import GROUP_OBSERVERS
 from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
@@ -20,7 +21,6 @@ from health.probes.patroni import read_patroni
 from health.probes.proxy import read_proxy
 from inventories.components import GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet, Host
-from topology.derived.service_kind import import_kind_module
 from topology.planning.steps import PlanKind
 
 PROBE_TIMEOUT_S = 3.0
@@ -132,5 +132,4 @@ def _read_database_state(client: ProbeClient, host: Host) -> str:
 
 
 def _read_member_state(client: ProbeClient, host: Host) -> str:
-    read_member = import_kind_module("dr_drills.failover.observe", host.kind).READER
-    return str(read_member(client, host.address).state).lower()
+    return GROUP_OBSERVERS[host.kind].read_member(client, host.address).state.lower()

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
 from dr_drills.failover.observe.loss import DataLossEstimate, combine_estimates
 from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.failover.step import StepResult
-from topology.derived.service_kind import import_kind_module
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -37,12 +36,6 @@ class DatabaseDriver(Protocol):
 
     def estimate_data_loss(self, services: Sequence[str], site: str) -> DataLossEstimate | None:
         """Estimate what these services lose if their replicas at `site` are promoted; None if that is unknown."""
-
-
-def load_driver_class(kind: str) -> Callable[..., DatabaseDriver]:
-    """Return the `DRIVER` of this package's module that is named after a kind of database."""
-    driver: Callable[..., DatabaseDriver] = import_kind_module(__package__, kind).DRIVER
-    return driver
 
 
 @dataclass(frozen=True)

@@ -147,9 +147,6 @@ class MysqlDriver:
         return Text(f"{count} diverged transaction(s) are saved in {place}", f"{count} 个分叉事务已保存在 {place}"), {}
 
 
-DRIVER = MysqlDriver
-
-
 def sample_progress(client: ProbeClient, hosts: Sequence[Host]) -> ProgressSample:
     """Return the progress of the members that are not yet online."""
     statuses = call_parallel({host: partial(read_member, client, host.address) for host in hosts}, RESPONSE_TIMEOUT_S)

@@ -188,9 +188,6 @@ class PatroniDriver:
         )
 
 
-DRIVER = PatroniDriver
-
-
 def bind_action(tools: ActionTools, step: PlanStep, context: PlanContext) -> BoundAction:
     """Look up the action of a step in ACTION_SPECS and bind it to one database service."""
     spec = ACTION_SPECS[step.rule.action]

@@ -1,13 +1,9 @@
-"""Reads the database hosts' own records for an incident report: their last commits, clocks and saved transactions.
-
-The module of each database kind in this package has `read_commits`, `list_saved_copies` and `count_transactions`.
-"""
+"""Reads the database hosts' own records for an incident report: their last commits, clocks and saved transactions."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
@@ -16,24 +12,16 @@ from dr_drills.evidence.report.incident import ServiceEvidence
 from dr_drills.evidence.report.incident_runs import AFTER, BEFORE, list_incident_runs, parse_time
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.evidence.run_log import RunLog
-from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.incidents.database_hosts import OUTAGE_TIMEOUT_S, TIMEOUT_S, DatabaseHosts
+from dr_drills.incidents.engines import RECORD_ENGINES
 from govcloud.parallel import Unknown, call_parallel
-from health.probes.credentials import ProbeCredentials
 from inventories.fleet import Host
-from topology.derived.service_kind import import_kind_module
 
-OUTAGE_TIMEOUT_S, TIMEOUT_S = 4.0, 15.0
-"""How long the hosts may take. While the service is down, the wait adds to the outage."""
 HostReading = dict[str, Any]
 
 
-@dataclass(frozen=True)
-class HostRecordReader:
+class HostRecordReader(DatabaseHosts):
     """Writes what the database `servers` of a recovery have recorded to its journal. A silent host stops nothing."""
-
-    servers: Sequence[Host]
-    hosts: CommandRunner
-    credentials: ProbeCredentials
 
     def record_commits(self, log: RunLog) -> None:
         """Record when the hosts last committed, before a promotion or a rewind changes that."""
@@ -43,7 +31,7 @@ class HostRecordReader:
 
         def read(server: Host) -> HostReading:
             kept_at = ServiceEvidence(server.service, runs).kept_at
-            commits = _load_engine(server).read_commits(self, server, kept_at)
+            commits = RECORD_ENGINES[server.kind].read_commits(self, server, kept_at)
             return {"commits": commits, "skew_s": self._measure_clock(server)[1]}
 
         readings = _read_each(servers, read, OUTAGE_TIMEOUT_S if is_down else TIMEOUT_S)
@@ -57,7 +45,7 @@ class HostRecordReader:
         by_steps = {(copy["host"], copy["path"]) for entry in record.saved for copy in entry["copies"]}
 
         def read(server: Host) -> HostReading:
-            copies = _load_engine(server).list_saved_copies(self, server)
+            copies = RECORD_ENGINES[server.kind].list_saved_copies(self, server)
             since = began + self._measure_clock(server)[0]
             own = (one for one in copies if one["saved_at"] >= since or (server.name, one["path"]) in by_steps)
             return {"copies": [{"host": server.name, **one} for one in own]}
@@ -67,7 +55,7 @@ class HostRecordReader:
             own = {one.name: reading for one, reading in readings.items() if one.service == name}
             copies = [copy for reading in own.values() for copy in reading.get("copies", ())]
             errors = {host: reading["error"] for host, reading in own.items() if "error" in reading}
-            count, is_exact = _load_engine(server).count_transactions(copies)
+            count, is_exact = RECORD_ENGINES[server.kind].count_transactions(copies)
             total = {"transactions": None if errors and not copies else count, "exact": is_exact and not errors}
             services[name] = {"copies": copies, "errors": errors, **total}
         log.write(EventKind.HOSTS_READ, AFTER, services=services)
@@ -78,10 +66,6 @@ class HostRecordReader:
         shown = float(self.hosts.run(server.name, ("date", "+%s.%N"), OUTAGE_TIMEOUT_S))
         answered = time.time()
         return shown - answered, round(max(abs(shown - asked), abs(shown - answered)), 3)
-
-
-def _load_engine(server: Host) -> Any:
-    return import_kind_module(__package__, server.kind)
 
 
 def _read_each(

@@ -8,7 +8,7 @@ from datetime import datetime
 from pathlib import PurePosixPath
 from typing import Any
 
-from dr_drills.incidents.host_records import OUTAGE_TIMEOUT_S, TIMEOUT_S, HostRecordReader
+from dr_drills.incidents.database_hosts import OUTAGE_TIMEOUT_S, TIMEOUT_S, DatabaseHosts
 from health.probes.http_client import ProbeClient
 from health.probes.mysql import read_member
 from inventories.fleet import Host
@@ -21,14 +21,14 @@ LIST_RECORDS_SCRIPT = (
 """Prints the records of saved files, one per line; older hosts keep one list. The agent reports them only later."""
 
 
-def read_commits(reader: HostRecordReader, server: Host, _since: float | None) -> list[float]:
+def read_commits(access: DatabaseHosts, server: Host, _since: float | None) -> list[float]:
     """Return the Unix time of the member's newest commit, if its agent knows it."""
-    applied_at = read_member(ProbeClient(reader.credentials, OUTAGE_TIMEOUT_S), server.address).applied_at
+    applied_at = read_member(ProbeClient(access.credentials, OUTAGE_TIMEOUT_S), server.address).applied_at
     return [applied_at] if applied_at else []
 
 
-def list_saved_copies(reader: HostRecordReader, server: Host) -> list[dict[str, Any]]:
-    lines = reader.hosts.run(server.name, ("sh", "-c", LIST_RECORDS_SCRIPT), TIMEOUT_S).splitlines()
+def list_saved_copies(access: DatabaseHosts, server: Host) -> list[dict[str, Any]]:
+    lines = access.hosts.run(server.name, ("sh", "-c", LIST_RECORDS_SCRIPT), TIMEOUT_S).splitlines()
     documents = map(json.loads, filter(None, lines))
     return [describe_saved_file(one) for found in documents for one in (found if isinstance(found, list) else [found])]
 

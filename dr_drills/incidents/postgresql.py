@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
-from dr_drills.incidents.host_records import TIMEOUT_S, HostRecordReader
+from dr_drills.incidents.database_hosts import TIMEOUT_S, DatabaseHosts
 from inventories.fleet import Host
 
 FIND_COMMITS_SCRIPT = r"""
@@ -33,11 +33,11 @@ LIST_COPIES_SCRIPT = (
 )
 
 
-def read_commits(reader: HostRecordReader, server: Host, since: float | None) -> list[float]:
+def read_commits(access: DatabaseHosts, server: Host, since: float | None) -> list[float]:
     """Return the Unix times of the newest commit in the server's WAL, and of the oldest found after `since`."""
     script = f'{POSTGRESQL_PATHS_SCRIPT}set -- $data/pg_wal $bin/pg_waldump {MAX_WAL_FILES} "$1"; {FIND_COMMITS_SCRIPT}'
     argv = ("sh", "-c", script, "commits", format_wal_time(since))
-    return parse_commits(reader.hosts.run(server.name, argv, TIMEOUT_S), since)
+    return parse_commits(access.hosts.run(server.name, argv, TIMEOUT_S), since)
 
 
 def format_wal_time(at: float | None) -> str:
@@ -50,9 +50,9 @@ def parse_commits(output: str, since: float | None) -> list[float]:
     return sorted({*times[-1:], *[at for at in times if since and at > since][:1]})
 
 
-def list_saved_copies(reader: HostRecordReader, server: Host) -> list[dict[str, Any]]:
+def list_saved_copies(access: DatabaseHosts, server: Host) -> list[dict[str, Any]]:
     copies = []
-    for line in reader.hosts.run(server.name, ("sh", "-c", LIST_COPIES_SCRIPT), TIMEOUT_S).splitlines():
+    for line in access.hosts.run(server.name, ("sh", "-c", LIST_COPIES_SCRIPT), TIMEOUT_S).splitlines():
         saved_at, _, text = line.partition(" ")
         manifest = json.loads(text)
         facts = {key: manifest[key] for key in ("path", "transactions", "exact", "history")}

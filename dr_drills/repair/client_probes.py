@@ -8,6 +8,7 @@ from functools import partial
 
 from dr_drills.failover.actions.write import TEST_WRITE_SQL, make_test_write
 from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.observe.engines import GROUP_OBSERVERS
 from dr_drills.failover.observe.services import DatabaseTopology, find_databases
 from dr_drills.repair.state import ClientImpact
 from dr_drills.workloads.database_targets import build_probe_login, build_proxy_login
@@ -25,7 +26,6 @@ from inventories.applications import ApplicationInstance
 from inventories.components import GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet, Host
 from stacks.budget import SITE_CONNECT_TIMEOUT_S
-from topology.derived.service_kind import import_kind_module
 from topology.planning.cluster_state import Tristate
 
 PROBE_TIMEOUT_S = 5.0
@@ -94,7 +94,7 @@ def _list_probes(
         assert probed
         impact = ClientImpact(name, probed.kind, Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
         logins = {proxy.name: build_probe_login(probed, proxy) for proxy in probed.proxies}
-        write = import_kind_module("health.probes", members[0].kind).make_test_write
+        write = GROUP_OBSERVERS[members[0].kind].make_test_write
         yield impact, {one: partial(write, login, keys, PROBE_TIMEOUT_S) for one, login in logins.items()}
     for application in list_observable_applications(fleet):
         needs = application.deployed.databases.values() if application.deployed else ()

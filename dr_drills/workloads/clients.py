@@ -9,7 +9,8 @@ from dr_drills.workloads.attempts import ATTEMPT_TIMEOUT_S, ClientKind, Workload
 from dr_drills.workloads.connection_pool import ConnectionPool
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets, list_demo_instances
 from dr_drills.workloads.databases import DatabaseClient
-from dr_drills.workloads.markers import get_marker_table_name, load_engine
+from dr_drills.workloads.engines import CLIENT_ENGINES
+from dr_drills.workloads.markers import get_marker_table_name
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.components import Component
@@ -33,13 +34,17 @@ def _build_database_clients(
 ) -> Iterator[WorkloadClient]:
     sites = {host.address: host.site for host in fleet.hosts}
     for target in targets:
-        engine = load_engine(target)
+        engine = CLIENT_ENGINES[target.kind]
         insert, read = engine.build_marker_insert(get_marker_table_name(run)), engine.READ_QUERY
         variants = ((ClientKind.WRITER, insert, target.write_logins), (ClientKind.READER, read, target.read_logins))
         for kind, statement, logins in variants:
             if logins:
                 pool = ConnectionPool(
-                    logins, credentials, writes=kind.writes, connect=engine.SESSION, head_start_s=engine.HEAD_START_S
+                    logins,
+                    credentials,
+                    writes=kind.writes,
+                    connect=engine.open_session,
+                    head_start_s=engine.HEAD_START_S,
                 )
                 yield DatabaseClient(
                     f"{target.service}-{kind}-{target.site}", kind, target.service, pool, statement, sites

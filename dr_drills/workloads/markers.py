@@ -7,18 +7,19 @@ from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
 from itertools import chain
-from typing import Any
+from typing import TypeVar
 
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
+from dr_drills.workloads.engines import CLIENT_ENGINES, MarkerStore
 from govcloud.parallel import BackgroundCalls, NoAnswer, describe_exception
 from govcloud.text import Text, join_texts
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
 from inventories.fleet import Fleet
-from topology.derived.service_kind import import_kind_module
 
 DATABASE_TIMEOUT_S = 10.0
 """The timeout for connecting through each proxy, and for each statement."""
+Result = TypeVar("Result")
 
 
 def get_marker_table_name(run: str) -> str:
@@ -27,14 +28,6 @@ def get_marker_table_name(run: str) -> str:
     Application clients also send this name as the label of their requests, so that their rows can be found.
     """
     return f"drill_{sha256(run.encode()).hexdigest()[:16]}"
-
-
-def load_engine(target: DatabaseTarget) -> Any:
-    """Return the module of a target's kind.
-
-    It has `SESSION`, `HEAD_START_S`, `READ_QUERY`, `build_marker_insert` and `MarkerTable`.
-    """
-    return import_kind_module(__package__, target.kind)
 
 
 @dataclass(frozen=True)
@@ -61,19 +54,19 @@ class MarkerTables:
         """Delete the table and the rows that the drill's test clients wrote. Idempotent. Raises NoAnswer."""
         self._run_in_each_database(lambda table: table.drop())
 
-    def _run_in_each_database(self, work: Callable[[Any], Any]) -> list[Any]:
+    def _run_in_each_database(self, work: Callable[[MarkerStore], Result]) -> list[Result]:
         targets = {one.service: one for one in list_database_targets(self.fleet, self.credentials, self.services)}
         return [self._run_on_primary(target, work) for target in targets.values()]
 
-    def _run_on_primary(self, target: DatabaseTarget, work: Callable[[Any], Any]) -> Any:
+    def _run_on_primary(self, target: DatabaseTarget, work: Callable[[MarkerStore], Result]) -> Result:
         """Call `work` with the table through the first proxy that works, and return its result.
 
         All proxies are tried at once. Waiting in turn for those at lost sites would add to the measured outage.
         """
-        engine, name = load_engine(target), get_marker_table_name(self.run)
+        engine, name = CLIENT_ENGINES[target.kind], get_marker_table_name(self.run)
 
         def log_in(login: DatabaseLogin) -> None:
-            engine.SESSION(login, self.credentials, DATABASE_TIMEOUT_S, writes=True).close()
+            engine.open_session(login, self.credentials, DATABASE_TIMEOUT_S, writes=True).close()
 
         logins = BackgroundCalls({login: partial(log_in, login) for login in target.write_logins})
         hosts = {host.address: host.name for host in self.fleet.hosts}
@@ -82,7 +75,7 @@ class MarkerTables:
             login, error = finished
             if error is None:
                 try:
-                    return work(engine.MarkerTable(name, target, login, self.credentials, DATABASE_TIMEOUT_S))
+                    return work(engine.open_marker_table(name, target, login, self.credentials, DATABASE_TIMEOUT_S))
                 except NoAnswer as failure:
                     error = failure
             host, why = hosts.get(login.address, login.address), describe_exception(error)

@@ -47,9 +47,6 @@ class MysqlSession:
         self._connection.close()
 
 
-SESSION = MysqlSession
-
-
 def build_marker_insert(table: str) -> bytes:
     return f"INSERT INTO {table} (marker) VALUES (%s)".encode()  # noqa: S608 - the name is a hash
 
@@ -82,3 +79,6 @@ class MarkerTable:
             if error.number in MISSING_OBJECTS:
                 return []
             raise
+
+
+open_session, open_marker_table = MysqlSession, MarkerTable

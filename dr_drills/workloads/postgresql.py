@@ -17,7 +17,7 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
 from health.probes.service_probe import load_service_probe
 
-SESSION, READ_QUERY = DatabaseSession, b"SELECT host(inet_server_addr())"
+READ_QUERY = b"SELECT host(inet_server_addr())"
 HEAD_START_S = 0.5
 CREATE_TABLE = sql.SQL("CREATE TABLE IF NOT EXISTS {} (marker text PRIMARY KEY, at timestamptz NOT NULL DEFAULT now())")
 DROP_TABLE = sql.SQL("DROP TABLE IF EXISTS {}")
@@ -75,3 +75,6 @@ class MarkerTable:
         except psycopg.Error as error:
             message = " ".join(str(error).split())
             raise NoAnswer(Text(message, message), code="marker-database-unavailable") from error
+
+
+open_session, open_marker_table = DatabaseSession, MarkerTable

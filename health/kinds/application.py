@@ -18,8 +18,7 @@ from health.probes.application_instances import (
     resolve_application_name,
 )
 from health.probes.http_client import ProbeClient
-from health.probes.step_sql import SchemaMissing
-from health.probes.step_values import PLACEHOLDER
+from health.probes.step_values import PLACEHOLDER, SchemaMissing
 from health.probes.transaction import Presence, ReadResult, StepRejected
 from health.service_checks import HealthRule, ProbeCall, ServiceChecks
 from health.smoke_tests.application_records import create_mark

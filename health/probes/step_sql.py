@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
-from govcloud.parallel import NoAnswer, NotReached
+from govcloud.parallel import NotReached
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
 from health.probes.http_client import RequestTimeouts
+from health.probes.sql_steps.engines import SQL_STEP_ENGINES
 from health.probes.step_http import open_tcp_connection
 from health.probes.step_values import StepResponse
 from inventories.applications import ProxiedDatabase
-from topology.derived.service_kind import import_kind_module
-
-
-class SchemaMissing(NoAnswer):
-    """A statement refers to a table, function or schema that does not exist."""
 
 
 def list_proxy_logins(database: ProxiedDatabase, site: str) -> tuple[DatabaseLogin, ...]:
@@ -48,7 +44,7 @@ def run_statement(
         Text("no proxy routes to the database", "没有代理路由到该数据库"), code="database-connect-failed"
     )
     for login in logins:
-        run_step: Callable[..., StepResponse] = import_kind_module(f"{__package__}.sql_steps", login.kind).run_step
+        run_step = SQL_STEP_ENGINES[login.kind].run_step
         try:
             # Test the TCP connection first, because libpq waits at least 2 s for an unreachable host.
             open_tcp_connection(login.address, login.port, timeouts.connect_s).close()

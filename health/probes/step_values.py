@@ -23,6 +23,10 @@ SQL_PLACEHOLDER = re.compile(r"(?P<quote>')?\{(?P<name>[a-z][a-z0-9_]*)\}(?(quot
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f]")
 
 
+class SchemaMissing(NoAnswer):
+    """A statement refers to a table, function or schema that does not exist."""
+
+
 @dataclass(frozen=True)
 class StepResponse:
     """The response to one step. A successful SQL statement or command has the status 200.

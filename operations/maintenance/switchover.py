@@ -9,7 +9,8 @@ from typing import Any
 from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.actions.patroni import send_patroni_request
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.drivers import DatabaseDriver, load_driver_class
+from dr_drills.failover.drivers import DatabaseDriver
+from dr_drills.failover.engines import DRIVER_CLASSES
 from dr_drills.failover.next_steps import STATUS_HINT
 from dr_drills.failover.observe.observer import ClusterObserver
 from govcloud.errors import GateRefused
@@ -50,7 +51,7 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
             return False
         observer = ClusterObserver(cloud.fleet, cloud.credentials, seconds=HEALTH_TIMEOUT_S)
         with closing(build_ssh_hosts(cloud.inventory)) as hosts:
-            build = load_driver_class(host.kind)
+            build = DRIVER_CLASSES[host.kind]
             driver = build(cloud.fleet, cloud.credentials, observer, hosts=hosts, show_progress=cloud.note)
             _switch_over_to_site(driver, host.service, other_site)
     except NoAnswer as error:

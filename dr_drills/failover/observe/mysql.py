@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from dr_drills.failover.observe.cluster_state import PollSnapshot, is_site_fenced, is_site_reachable
 from dr_drills.failover.observe.evidence import StepEvidence
-from health.probes.mysql import read_member
+from health.probes.mysql import make_test_write, read_member
 from inventories.fleet import Fleet, Host
 from playbooks.host.mysql.group import ALONE, AT_DR, ONLINE, STOPPED, Action, MemberStatus, decide
 from playbooks.host.mysql.gtids import count_gtids, find_epoch, subtract_gtids
@@ -23,7 +23,7 @@ from topology.planning.cluster_state import (
     to_tristate,
 )
 
-READER = read_member
+__all__ = ["build_group_state", "make_test_write", "read_member"]
 
 
 def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapshot) -> ClusterState:

@@ -9,6 +9,7 @@ from typing import Any
 
 from dr_drills.failover.hosts.interfaces import SiteFencer
 from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
+from dr_drills.failover.observe.engines import GROUP_OBSERVERS
 from dr_drills.failover.observe.evidence import StepEvidence
 from dr_drills.failover.observe.keys import PatroniKeys, read_from_all_members
 from dr_drills.failover.observe.nodes import WalPositions, collect_wal_positions
@@ -26,7 +27,6 @@ from health.probing import probe_fleet
 from health.readings import Readings
 from inventories.components import DATABASE_COMPONENTS, GROUP_COMPONENTS, Component
 from inventories.fleet import Fleet
-from topology.derived.service_kind import import_kind_module
 from topology.planning.cluster_state import ClusterSide, ClusterState, NodeRole, Tristate
 
 POLLED_COMPONENTS = (*DATABASE_COMPONENTS, Component.ETCD, Component.PROXY)
@@ -63,9 +63,8 @@ class ClusterObserver:
         self.fleet = Fleet(fleet.running(*POLLED_COMPONENTS))
         self.databases = find_databases(self.fleet)
         self._groups = self.fleet.group_by_service(*GROUP_COMPONENTS)
-        self._engines = {name: import_kind_module(__package__, hosts[0].kind) for name, hosts in self._groups.items()}
-        """The module with the `READER` and `build_group_state` of each database that Patroni does not manage."""
-        self._readers = {*READERS, *(engine.READER for engine in self._engines.values())}
+        self._engines = {name: GROUP_OBSERVERS[hosts[0].kind] for name, hosts in self._groups.items()}
+        self._readers = {*READERS, *(engine.read_member for engine in self._engines.values())}
         self.fencer, self.seconds = fencer, seconds
         self.evidence = {} if evidence is None else evidence
         self._extended_s = max(seconds, EXTENDED_POLL_TIMEOUT_S)

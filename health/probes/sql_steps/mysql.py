@@ -11,8 +11,7 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin
 from health.probes.http_client import MAX_RESPONSE_BYTES
 from health.probes.step_decoding import response_too_large_error
-from health.probes.step_sql import SchemaMissing
-from health.probes.step_values import StepResponse
+from health.probes.step_values import SchemaMissing, StepResponse
 
 
 def run_step(

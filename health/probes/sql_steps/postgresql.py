@@ -16,8 +16,7 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.database import DatabaseLogin, open_connection
 from health.probes.http_client import MAX_RESPONSE_BYTES
 from health.probes.step_decoding import response_too_large_error
-from health.probes.step_sql import SchemaMissing
-from health.probes.step_values import StepResponse
+from health.probes.step_values import SchemaMissing, StepResponse
 
 SUCCESS_STATUSES = frozenset({pq.ExecStatus.COMMAND_OK, pq.ExecStatus.TUPLES_OK, pq.ExecStatus.SINGLE_TUPLE})
 UNDEFINED_OBJECT_STATES = frozenset({"42P01", "42883", "3F000"})

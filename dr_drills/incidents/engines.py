@@ -1,0 +1,25 @@
+"""What an incident report needs from each kind of database, and the modules that provide it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Protocol
+
+from dr_drills.incidents import mysql, postgresql
+from dr_drills.incidents.database_hosts import DatabaseHosts
+from inventories.fleet import Host
+
+
+class RecordEngine(Protocol):
+    """The module that reads the last commits and the saved transactions on the hosts of one kind of database."""
+
+    def read_commits(self, access: DatabaseHosts, server: Host, since: float | None, /) -> list[float]:
+        """Return the Unix times of the newest commit and, if known, of the oldest after `since`."""
+
+    def list_saved_copies(self, access: DatabaseHosts, server: Host) -> list[dict[str, Any]]: ...
+
+    def count_transactions(self, copies: Sequence[Mapping[str, Any]]) -> tuple[int, bool]:
+        """Return how many different transactions the copies hold, and whether that number is exact."""
+
+
+RECORD_ENGINES: Mapping[str, RecordEngine] = {"mysql": mysql, "postgresql": postgresql}
