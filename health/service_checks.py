@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache
+from importlib import import_module
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from govcloud.text import Text
-from topology.derived.service_kind import import_kind_module
 from topology.kind_names import SERVICE_KIND_NAMES
 
 if TYPE_CHECKING:
@@ -75,4 +75,5 @@ def probe_hosts_running(
 @cache
 def load_service_checks() -> tuple[ServiceChecks, ...]:
     """Return the health checks of every service kind."""
-    return tuple(import_kind_module("health.kinds", name).KIND for name in SERVICE_KIND_NAMES)
+    # Imported by name, because the kinds import the packages that call this. mypy checks each KIND where it is built.
+    return tuple(import_module(f"health.kinds.{name.replace('-', '_')}").KIND for name in SERVICE_KIND_NAMES)

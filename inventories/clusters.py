@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from inventories.dependencies import require_dependency
 from inventories.hosts import HostRegistry, PlannedHost
-from topology.derived.service_kind import import_kind_module
+from topology.derived.service_kind import get_kind_spec
 from topology.model import SiteRole
 
 
@@ -27,8 +27,8 @@ def etcd_members(registry: HostRegistry, host: PlannedHost) -> tuple[PlannedHost
 
 
 def is_etcd_client(registry: HostRegistry, host: PlannedHost) -> bool:
-    """Return whether a host may access etcd, which its kind's settings module declares with `ETCD_CLIENT = True`."""
-    return bool(getattr(import_kind_module("inventories.settings", registry.service(host).kind), "ETCD_CLIENT", False))
+    """Return whether a host may access etcd."""
+    return get_kind_spec(registry.service(host).kind).is_etcd_client
 
 
 def trim_to_odd_count(hosts: Sequence[PlannedHost]) -> Sequence[PlannedHost]:

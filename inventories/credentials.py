@@ -28,9 +28,9 @@ from inventories.certificates import (
 )
 from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
-from inventories.derive import load_kind_settings
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.data_flows import derive_flow_passwords
+from inventories.settings.engines import CACHE_SETTINGS
 from inventories.settings.object_store import secret_name, secret_names_by_account
 from stacks.passwords import generate_password
 from topology.derived.application_traffic import list_naming_services
@@ -226,9 +226,11 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
                 name: derive_flow_passwords(cloud, name, credentials.passwords) for name in cloud.of_kind("postgresql")
             },
             "cache_passwords": {
-                name: derive(cloud, name, credentials.passwords, credentials.passwords[BACKUP_PASSPHRASE_NAME])
+                name: cache.derive_cache_passwords(
+                    cloud, name, credentials.passwords, credentials.passwords[BACKUP_PASSPHRASE_NAME]
+                )
                 for name, service in cloud.services.items()
-                if (derive := getattr(load_kind_settings(service.kind), "derive_cache_passwords", None))
+                if (cache := CACHE_SETTINGS.get(service.kind))
             },
             "app_passwords": {name: credentials.passwords[sql_identifier(name)] for name in cloud.of_kind("app")},
             "object_store_passwords": {

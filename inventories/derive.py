@@ -5,19 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import base, disk, failover, metrics, telemetry
-from topology.derived.service_kind import import_kind_module
-
-
-class KindSettings(Protocol):
-    """The interface of a service kind's settings module: its hosts' variables, and the Ansible roles that use them."""
-
-    ROLES: tuple[str, ...]
-
-    def variables(self, registry: HostRegistry, host: PlannedHost) -> dict[str, Any]: ...
+from inventories.settings.kinds import KIND_SETTINGS
 
 
 @dataclass(frozen=True)
@@ -48,21 +40,15 @@ def derive_inventory(
     return Inventory(registry.hosts, variables, {name: tuple(hosts) for name, hosts in groups.items()})
 
 
-def load_kind_settings(kind: str) -> KindSettings:
-    """Return the settings module of a service kind."""
-    module: KindSettings = import_kind_module("inventories.settings", kind)
-    return module
-
-
 def _host_variables(registry: HostRegistry, host: PlannedHost, volume: str | None) -> dict[str, Any]:
-    settings = load_kind_settings(registry.service(host).kind)
+    settings = KIND_SETTINGS[registry.service(host).kind]
     return {
         **base.variables(registry, host),
         **metrics.variables(registry, host),
         **telemetry.variables(registry, host),
         **settings.variables(registry, host),
         **failover.variables(registry, host),
-        **disk.variables(registry, host, volume, getattr(settings, "DATA", None)),
+        **disk.variables(registry, host, volume, settings.DATA),
     }
 
 
@@ -73,6 +59,6 @@ def _host_groups(registry: HostRegistry, host: PlannedHost, variables: Mapping[s
     yield f"role_{variables['govcloud_site_role']}"
     for duty, parties in (("operate", duties.operate), ("supervise", duties.supervise)):
         yield from (f"duty_{duty}_{party}" for party in parties)
-    for role in (*load_kind_settings(registry.service(host).kind).ROLES, "disk", "failover", "telemetry"):
+    for role in (*KIND_SETTINGS[registry.service(host).kind].ROLES, "disk", "failover", "telemetry"):
         if any(name.startswith(f"{role}_") for name in variables):
             yield f"runs_{role}"

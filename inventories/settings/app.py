@@ -14,6 +14,7 @@ from topology.kinds import object_store
 from topology.model import SiteRole
 
 ROLES = ("app",)
+DATA = None
 PORT = 443
 HEALTH_PORT = 8080
 HEALTH_PATH = "/health"

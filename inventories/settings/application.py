@@ -9,6 +9,7 @@ from inventories.applications import ProxiedDatabase
 from inventories.endpoints import list_database_proxies, list_instances
 from inventories.hosts import HostRegistry, PlannedHost, ProgramFolder
 from inventories.settings.disk import DataDirectory
+from inventories.settings.engines import CACHE_SETTINGS
 from inventories.settings.object_store import access_key
 from topology.derived.applications import (
     FIRST_LOCAL_PORTS,
@@ -19,7 +20,7 @@ from topology.derived.applications import (
     find_application,
     find_dns_service,
 )
-from topology.derived.service_kind import get_kind_spec, import_kind_module
+from topology.derived.service_kind import get_kind_spec
 from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.kinds import object_store
 from topology.language.time_zones import add_time_zone, has_time_zone
@@ -158,8 +159,8 @@ def _list_servers(
         return list_database_proxies(registry, find_dns_service(registry.cloud, application), name)
     if kind == "cache":
         need = next(one for one in application.list_needs("cache") if one.storage_name == name)
-        settings = import_kind_module(__package__, registry.cloud.services[str(need.spec.cache)].kind)
-        return list(settings.list_cache_servers(registry, need))
+        settings = CACHE_SETTINGS[registry.cloud.services[str(need.spec.cache)].kind]
+        return settings.list_cache_servers(registry, need)
     if kind == "store":
         return [{**host.peer, "site": host.site, "port": object_store.PORT} for host in registry.of_service(name)]
     needed = _require_application(registry.cloud, name)

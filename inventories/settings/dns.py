@@ -15,7 +15,7 @@ from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.model import SiteRole
 
 ROLES = ("dns", "haproxy")
-ETCD_CLIENT = True
+DATA = None
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from topology.derived import timings
 from topology.derived.distances import longest_round_trip
 
 ROLES = ("etcd",)
-ETCD_CLIENT = True
+DATA = None
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

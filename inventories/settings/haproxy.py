@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost
+from inventories.settings.engines import DATABASE_SETTINGS
 from inventories.settings.named_applications import WRITABLE_PATH
 from topology.derived.application_traffic import list_naming_services
-from topology.derived.service_kind import import_kind_module
 from topology.kinds.dns import get_pool_port, get_write_port, list_proxied_databases
 from topology.language.postgresql_parameters import count_pooler_clients
 
@@ -34,5 +34,5 @@ def _cluster_settings(registry: HostRegistry, dns_service: str, database: str) -
         "connections": service.connections,
         **({"pool_port": pooled, "pool_clients": count_pooler_clients(service)} if pooled else {}),
         **({"health_path": WRITABLE_PATH + database} if has_dns_name else {}),
-        **import_kind_module("inventories.settings", service.kind).describe_route(registry, database),
+        **DATABASE_SETTINGS[service.kind].describe_route(registry, database),
     }

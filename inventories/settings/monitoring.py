@@ -27,7 +27,6 @@ from topology.language.time_zones import drill_calendars, has_time_zone
 from topology.model import SiteRole
 
 ROLES = ("monitoring",)
-ETCD_CLIENT = True
 DATA = DataDirectory("/var/lib/monitoring", ("prometheus", "prometheus-alertmanager", "govcloud-log-receiver"))
 Targets = Iterator[dict[str, Any]]
 DnsNames = list[dict[str, Any]]

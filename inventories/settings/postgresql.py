@@ -24,7 +24,6 @@ from topology.model import Service, SiteRole
 from topology.model.releases import POSTGRESQL_HOME
 
 ROLES = ("patroni", "etcd", "backup")
-ETCD_CLIENT = True
 DATA = DataDirectory(POSTGRESQL_HOME, ("patroni",))
 MIN_APP_CONNECTIONS, MIN_PROBE_CONNECTIONS = 20, 64
 """The minimum connection limits of a `kind: app` service and of the built-in SQL probe.

@@ -12,6 +12,7 @@ from topology.kinds.redis import compute_port, list_caches, list_watched_databas
 from topology.model import Cloud, SiteRole
 
 ROLES = ("redis",)
+DATA = None
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

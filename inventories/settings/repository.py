@@ -7,6 +7,7 @@ from typing import Any
 from inventories.hosts import HostRegistry, PlannedHost
 
 ROLES = ("repository",)
+DATA = None
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:

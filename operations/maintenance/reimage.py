@@ -14,10 +14,10 @@ from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.text import Text
 from health.probes.exporter import HostReading, read_host
 from health.readings import Readings
-from inventories.derive import load_kind_settings
 from inventories.hostkeys import KnownHosts
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.loading import KNOWN_HOSTS, stack_output_reader
+from inventories.settings.kinds import KIND_SETTINGS
 from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.restart_order import POLL_INTERVAL_S, RestartCoordinator
 from operations.maintenance.rollout import HostRollout, raise_if_stopped, roll_out_change
@@ -73,7 +73,7 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
     service = register.service(host)
     if service.kind == MANAGED_APPLICATION:
         yield from _list_application_blockers(register, host)
-    elif hasattr(load_kind_settings(service.kind), "DATA"):
+    elif KIND_SETTINGS[service.kind].DATA:
         if not isinstance(reading, HostReading):
             yield Text(
                 "the host is unreachable, so the location of its data is unknown", "主机不可达，无法确认数据所在位置"

@@ -8,7 +8,8 @@ from pathlib import Path
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from inventories.derive import derive_inventory, load_kind_settings
+from inventories.derive import derive_inventory
+from inventories.settings.kinds import KIND_SETTINGS
 from tests.inventories import clouds
 from tests.inventories.recorded import ROOT, quanzhou
 from topology.kind_names import SERVICE_KIND_NAMES
@@ -82,7 +83,7 @@ def test_host_is_in_a_role_group_exactly_when_it_has_its_variables() -> None:
     """A role's variables are those with the role's name as prefix."""
     inventory = derive_inventory(clouds.hosts())
 
-    for role_name in {role for kind in SERVICE_KIND_NAMES for role in load_kind_settings(kind).ROLES}:
+    for role_name in {role for kind in SERVICE_KIND_NAMES for role in KIND_SETTINGS[kind].ROLES}:
         having = {host for host, v in inventory.variables.items() if any(key.startswith(f"{role_name}_") for key in v)}
         assert having == set(inventory.groups.get(f"runs_{role_name}", ()))
 

@@ -31,7 +31,19 @@ COMMAND_LINE = frozenset({"cli", "commands"})
 SLOW_TO_IMPORT = frozenset({*LAYERS[2:], "lab"})
 
 CONFINED_KINDS = ("mysql", "redis")
+ENGINE_REGISTRIES = (
+    "dr_drills/failover/engines.py",
+    "dr_drills/failover/observe/engines.py",
+    "dr_drills/incidents/engines.py",
+    "dr_drills/workloads/engines.py",
+    "health/probes/sql_steps/engines.py",
+    "inventories/settings/engines.py",
+    "inventories/settings/kinds.py",
+    "operations/isolated_failover/engines.py",
+    "operations/restore/engines.py",
+)
 KIND_REGISTRIES = {
+    **dict.fromkeys(ENGINE_REGISTRIES, "mypy checks each kind's module against the layer's protocol"),
     "playbooks/host/applications/databases.py": "the host package derives restarts from import statements",
     "topology/derived/applications.py": "the kind of service that each need names",
     "topology/language/alternatives.py": "what users may write instead of a kind's name",
@@ -201,7 +213,7 @@ RULES: tuple[Rule, ...] = (
     ),
     Rule(
         "kind-names",
-        "only a kind's own modules name it; others use import_kind_module or a capability",
+        "only a kind's own modules name it; others use a registry or a capability",
         find_leaked_kinds,
         sample("from health.probes import mysql\n"),
     ),

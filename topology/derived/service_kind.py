@@ -77,6 +77,7 @@ class ServiceKindSpec:
 
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
     `elects_in_group` means that its servers elect the primary among themselves, without etcd.
+    `is_etcd_client` admits its servers to etcd.
     `replicates_data` means that `shape` models a live copy of its data at other sites. Without that, a kind with
     `keeps_data` meets no GB/T requirement on replication.
 
@@ -94,6 +95,7 @@ class ServiceKindSpec:
     replicates_data: bool = False
     is_database: bool = False
     elects_in_group: bool = False
+    is_etcd_client: bool = False
     drilled: bool = False
     shape: Callable[[Cloud, str], tuple[FailureModel, Mapping[ServerSlot, HostGroup]]] | None = None
     down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
@@ -143,13 +145,9 @@ def suggest_adding_service(kind: str) -> Text:
     )
 
 
-def import_kind_module(package: str, kind: str) -> Any:
-    """Import the module of `package` that is named after a service kind."""
-    return import_module(f"{package}.{kind.replace('-', '_')}")
-
-
 @cache
 def get_kind_spec(name: str) -> ServiceKindSpec:
     """Return the specification of a service kind, from its module in topology.kinds."""
-    found: ServiceKindSpec = import_kind_module("topology.kinds", name).KIND
+    # Imported by name, because the kinds import the code that calls this. mypy checks each KIND where it is built.
+    found: ServiceKindSpec = import_module(f"topology.kinds.{name.replace('-', '_')}").KIND
     return found

@@ -126,6 +126,7 @@ KIND = ServiceKindSpec(
     ingress_of=_list_proxy_ingress,
     ingress_at=_list_routed_application_ingress,
     drilled=True,
+    is_etcd_client=True,
     reviews=(
         warning_rule(
             "T528",

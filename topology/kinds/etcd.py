@@ -91,6 +91,7 @@ KIND = ServiceKindSpec(
     ),
     ingress_of=_list_proxy_ingress,
     drilled=True,
+    is_etcd_client=True,
     shape=_build_failure_model,
     down=Text("etcd has lost its quorum", "成员不足多数"),
     reviews=(

@@ -54,6 +54,7 @@ KIND = ServiceKindSpec(
         KindIngressRule("tcp", LOGS, HOSTS, "logs of every host"),
     ),
     ingress_at=_list_scrape_ingress,
+    is_etcd_client=True,
     reviews=(
         note_rule(
             "T591",

@@ -214,6 +214,7 @@ KIND = ServiceKindSpec(
     is_database=True,
     database_port=5432,
     drilled=True,
+    is_etcd_client=True,
     shape=build_database_model,
     down=Text("no remaining server has all writes and can be promoted", "没有既具备全部写入又能担任主库的服务器"),
     checks=(

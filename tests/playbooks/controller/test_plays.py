@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from inventories.derive import load_kind_settings
+from inventories.settings.kinds import KIND_SETTINGS
 from playbooks.controller import plays as plays_module
 from playbooks.controller.plays import groups_by_host, read_plays
 from topology.kind_names import SERVICE_KIND_NAMES
@@ -114,7 +114,7 @@ def test_read_plays_of_the_shipped_site_knows_every_role_it_names() -> None:
     plays = read_plays()
 
     assert len({play.name for play in plays}) == len(plays)
-    roles = {role for kind in SERVICE_KIND_NAMES for role in load_kind_settings(kind).ROLES}
+    roles = {role for kind in SERVICE_KIND_NAMES for role in KIND_SETTINGS[kind].ROLES}
     assert {group for play in plays for group in play.groups} == {
         "all",
         "runs_disk",
