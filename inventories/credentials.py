@@ -38,7 +38,7 @@ from topology.derived.applications import PROBE_DATABASE, find_application
 from topology.derived.data_flows import list_hosted_databases
 from topology.derived.dependencies import app_account_name, find_app_store
 from topology.derived.hostnames import service_domain
-from topology.derived.service_kind import list_databases
+from topology.derived.service_kind import get_kind_spec, list_databases, select_capable_services
 from topology.kind_names import MANAGED_APPLICATION
 
 DATABASE_ACCOUNTS = ("superuser", "replication", "rewind")
@@ -161,7 +161,7 @@ def _list_accounts(registry: HostRegistry, before: CloudSecrets | None) -> Itera
     yield from (sql_identifier(app) for app in registry.cloud.of_kind("app"))
     for store in registry.cloud.of_kind("object-store"):
         yield from secret_names_by_account(registry.cloud, store).values()
-    databases = tuple(registry.cloud.of_kind("postgresql"))
+    databases = tuple(select_capable_services(registry.cloud, lambda kind: kind.has_platform_accounts))
     if not all(list_dependents(registry.cloud, database, "app") for database in list_databases(registry.cloud)):
         yield application_secrets.PROBE_SECRET_NAME
     for database in databases[1:] if before is None else databases:
@@ -179,7 +179,7 @@ def _database_passwords(registry: HostRegistry, credentials: CloudSecrets, datab
         **{need.storage_name: known[need.secret_name] for need in list_hosted_databases(registry.cloud, database)},
         **({} if owners else {PROBE_DATABASE: known[application_secrets.PROBE_SECRET_NAME]}),
     }
-    if registry.cloud.services[database].kind != "postgresql":
+    if not get_kind_spec(registry.cloud.services[database].kind).has_platform_accounts:
         return hosted
     return {
         # The platform's accounts follow, so that an application can never choose one of their passwords.
@@ -223,7 +223,8 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
                 name: _database_passwords(registry, credentials, name) for name in list_databases(cloud)
             },
             "flow_passwords": {
-                name: derive_flow_passwords(cloud, name, credentials.passwords) for name in cloud.of_kind("postgresql")
+                name: derive_flow_passwords(cloud, name, credentials.passwords)
+                for name in select_capable_services(cloud, lambda kind: kind.runs_data_flows)
             },
             "cache_passwords": {
                 name: cache.derive_cache_passwords(

@@ -6,8 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from inventories.clusters import patroni_scope
-from inventories.dependencies import list_dependents
+from inventories.dependencies import require_dependency
 from inventories.hosts import HostRegistry, PlannedHost
+from topology.derived.service_kind import list_leased_databases
 from topology.kinds.dns import list_proxied_databases
 
 DRILL_KEYS = ("/govcloud/drills/lock", "/govcloud/drills/unattended")
@@ -19,11 +20,12 @@ def list_etcd_accounts(registry: HostRegistry, member: PlannedHost) -> list[dict
 
     A client without an account, such as a monitoring server, may read only the members' status and metrics.
     """
-    if registry.service(member).kind == "postgresql":
+    leased = list_leased_databases(registry.cloud)
+    if member.service in leased:
         scope = patroni_scope(registry, member)
         standby = _describe_account(registry.of_service(member.service, member.site), (), (f"/service/{scope}/",))
         return [standby, *_list_proxy_accounts(registry, {member.service: scope})]
-    databases = list_dependents(registry.cloud, member.service, "postgresql")
+    databases = [name for name in leased if require_dependency(registry.cloud, name, "etcd") == member.service]
     # A database's hosts at the DR site are included, because their failover agents may commit a handover.
     accounts = (
         _describe_account(registry.of_service(name), DRILL_KEYS, (f"/service/{name}/", f"/govcloud/failover/{name}/"))

@@ -20,8 +20,7 @@ from dr_drills.drills.supervision import DrillSupervisor
 from dr_drills.drills.workload import CloudWorkload, Workload
 from dr_drills.evidence.journal.event import Event
 from dr_drills.failover.drivers import DatabaseDriver
-from dr_drills.failover.hosts.interfaces import CommandRunner
-from dr_drills.failover.postgresql import NO_SSH_TEXT
+from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner
 from dr_drills.incidents.host_records import HostRecordReader
 from dr_drills.time_source import TimeSource
 from govcloud.errors import OutsideFailed

@@ -26,6 +26,7 @@ from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import use_topology_routes
 from inventories.operator_credentials import issue_operator_credentials
 from topology.addressing.ledger import load_address_plan
+from topology.derived.service_kind import list_leased_databases
 from topology.derived.timings import has_fast_failover
 from topology.model import Cloud
 
@@ -59,7 +60,7 @@ def load_journal_replicas(path: Path, hosts: HostRegistry, note: NoteCallback) -
 
 def fetch_failovers(cloud: Cloud, path: Path, note: NoteCallback) -> list[dict[str, Any]] | None:
     """Return the automatic failovers that etcd has recorded, or None with a note if they cannot be read."""
-    if not any(has_fast_failover(cloud, name) for name in cloud.of_kind("postgresql")):
+    if not any(has_fast_failover(cloud, name) for name in list_leased_databases(cloud)):
         return []
     try:
         keys = issue_operator_credentials(get_state_directory(cloud.name, os.environ), os.environ, note)

@@ -22,10 +22,11 @@ from dr_drills.failover.actions import (
     write,
 )
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
+from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof
-from dr_drills.failover.observe.loss import QUERY_TIMEOUT_S, DataLossEstimate, estimate_data_loss
+from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.failover.observe.observer import ClusterObserver
+from dr_drills.failover.observe.postgresql_loss import QUERY_TIMEOUT_S, estimate_data_loss
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
 from dr_drills.failover.step import BoundAction, StepResult, run_step
 from govcloud.errors import GateRefused
@@ -109,7 +110,6 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
     StepAction.PROMOTE_CITY: ActionSpec(patroni.promote_city, REST_DR, repeats=True, watched=WatchedServers.ALL),
 }
 
-NO_SSH_TEXT = Text("no SSH access to the hosts", "无法登录主机")
 REQUIREMENT_CHECKS: dict[ActionRequirement, tuple[Callable[[ActionTools], bool], Text]] = {
     ActionRequirement.BORDERS: (
         lambda tools: tools.fencer is not None,

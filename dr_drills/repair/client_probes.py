@@ -78,7 +78,7 @@ def _list_probes(
     for name, database in find_databases(fleet).items():
         owned = {app_database.name for app_database in database.servers[0].patroni.databases}
         apps = [host for host in fleet.running(Component.APP) if host.app.database in owned]
-        impact = ClientImpact(name, "postgresql", Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
+        impact = ClientImpact(name, database.servers[0].kind, Tristate.UNKNOWN, Text("a test write", "测试写入"), name)
         yield (
             impact,
             _list_proxy_routes(apps[0], keys)

@@ -13,10 +13,9 @@ from topology.kinds.object_store import PEER_PORTS
 from topology.model import SiteRole
 from topology.review.parties import is_reserved_account
 
-PATRONI_PORT, PGBACKREST_PORT = 8008, 8432
+PGBACKREST_PORT = 8432
 PLATFORM_PORTS = {
     **{kind: ports for kind in SERVICE_KIND_NAMES if (ports := get_kind_spec(kind).internal_ports)},
-    "postgresql": (PATRONI_PORT, PGBACKREST_PORT),
     "object-store": (*PEER_PORTS.values(), PGBACKREST_PORT),
 }
 """The internal ports, by service kind, that are closed to application servers. etcd's ports are handled separately."""

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Protocol
 
-from inventories.hosts import HostRegistry
+from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import mysql, postgresql, redis
+from inventories.settings.monitoring_targets import Targets
 from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
 
@@ -16,6 +17,9 @@ class DatabaseSettings(Protocol):
 
     def describe_route(self, registry: HostRegistry, service: str, /) -> dict[str, Any]:
         """Return what a database proxy needs to find the primary."""
+
+    def list_monitoring_targets(self, registry: HostRegistry, host: PlannedHost, /) -> Targets:
+        """Yield what Prometheus reads on a host, besides its node exporter."""
 
 
 class CacheSettings(Protocol):

@@ -7,10 +7,9 @@ from typing import Any
 from inventories.clusters import etcd_members
 from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.distances import longest_round_trip
+from topology.derived.service_kind import get_kind_spec, list_leased_databases
 from topology.derived.timings import PING_INTERVAL_SECONDS, compute_agent_timings, has_fast_failover
 from topology.model import SiteRole
-
-OBSERVING_KINDS = frozenset({"etcd", "postgresql"})
 
 
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
@@ -18,11 +17,12 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
 
     An etcd or database host with no cluster to watch gets an empty list, which stops an agent installed earlier.
     """
-    if registry.service(host).kind not in OBSERVING_KINDS:
+    kind = registry.service(host).kind
+    if kind != "etcd" and not get_kind_spec(kind).holds_etcd_lease:
         return {}
     clusters, round_trip_ms = [], 0.0
     stall_watch: dict[str, Any] = {}
-    for name in registry.cloud.of_kind("postgresql"):
+    for name in list_leased_databases(registry.cloud):
         databases = registry.of_site_role(name, SiteRole.ACTIVE)
         members = etcd_members(registry, databases[0]) if databases else ()
         cluster = {"scope": name, "databases": _describe_hosts(databases), "etcd": _describe_hosts(members)}

@@ -9,6 +9,7 @@ from inventories.dependencies import find_dependency
 from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings.disk import DataDirectory
+from inventories.settings.monitoring_targets import Targets
 from inventories.settings.object_store import BACKUP_BUCKET, access_key, name_backup_account
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, list_needs_of_service
 from topology.derived.backup_space import DEFAULT_DAYS
@@ -35,6 +36,11 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "mysql_backup": _describe_backup(registry, host),
         "govcloud_probe_database": describe_database(registry, proxy, name, PROBE_DATABASE, PROBE_SECRET_NAME),
     }
+
+
+def list_monitoring_targets(_registry: HostRegistry, _host: PlannedHost) -> Targets:
+    """Yield nothing, because the node exporter serves the agent's metrics."""
+    yield from ()
 
 
 def describe_route(registry: HostRegistry, service: str) -> dict[str, Any]:

@@ -15,10 +15,12 @@ from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings import backup, data_flows, etcd
 from inventories.settings.disk import DataDirectory
+from inventories.settings.monitoring_targets import Targets, build_probe_target, build_scrape_target, list_etcd_targets
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed
 from topology.derived.data_flows import list_hosted_databases, list_service_packages
 from topology.derived.timings import compute_patroni_timings
 from topology.kinds.dns import list_proxied_databases
+from topology.kinds.postgresql import POOLER_PORT
 from topology.language.postgresql_parameters import CLUSTER_WIDE, RESERVED_CONNECTIONS, count_pooler_clients
 from topology.model import Service, SiteRole
 from topology.model.releases import POSTGRESQL_HOME
@@ -90,6 +92,21 @@ def describe_route(registry: HostRegistry, database: str) -> dict[str, Any]:
             for host in registry.of_site_role(database, SiteRole.DR)
         ],
     }
+
+
+def list_monitoring_targets(registry: HostRegistry, host: PlannedHost) -> Targets:
+    active = registry.role(host) is SiteRole.ACTIVE
+    labels = {"cluster": patroni_scope(registry, host), "sync": registry.service(host).sync if active else "none"}
+    stanza = patroni_scope(registry, host) if backup.find_remote_repository(registry, host) else ""
+    tier = registry.cloud.tiers.get(registry.service(host).tier or "")
+    backups = {"stanza": stanza, "full_backup": tier.full_backup if tier else "weekly"}
+    yield build_scrape_target(host, "patroni", "https", 8008, **labels, **backups)
+    yield build_scrape_target(host, "postgresql", "http", 9187, **labels)
+    yield build_probe_target(host, "certificate", "https", f"https://{host.address}:8008/liveness")
+    if registry.service(host).pooler != "none":
+        yield build_probe_target(host, "pooler", "connect", f"{host.address}:{POOLER_PORT}")
+    if host in etcd_members(registry, host):
+        yield from list_etcd_targets(host, patroni_scope(registry, host))
 
 
 def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed) -> dict[str, Any]:

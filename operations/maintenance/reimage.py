@@ -30,6 +30,7 @@ from stacks.sites import call_catching_errors, connect
 from stacks.store.sharing import PushState
 from topology.derived.applications import find_application
 from topology.derived.protection import ProtectionCause, assess_own_protection
+from topology.derived.service_kind import get_kind_spec, list_leased_databases
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import SiteRole
 
@@ -83,7 +84,9 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
                 "reimaging would erase data on the root disk: set `volume_gb` and run `deploy --move-data` first",
                 "其数据在系统盘上：请先设置 `volume_gb` 并执行 `deploy --move-data`",
             )
-        elif service.kind == "postgresql" and reading.system.release != register.cloud.release_of(host.service):
+        elif get_kind_spec(
+            service.kind
+        ).version_follows_release and reading.system.release != register.cloud.release_of(host.service):
             yield Text(
                 "the new image's PostgreSQL major version cannot read this host's data: see `govcloud migrate`",
                 "PostgreSQL 的其他主版本无法读取其数据：见 `govcloud migrate`",
@@ -123,7 +126,7 @@ def reimage_hosts(
                 "to reimage the other hosts, exclude this one with --limit", "如需重建其他主机，请用 --limit 将其排除"
             )
             raise GateRefused(why, code="reimage-unsafe", where=host, fix=fix)
-    for service in register.cloud.of_kind("postgresql"):
+    for service in list_leased_databases(register.cloud):
         # Reimaging would erase the proxy routes to the DR site and the fences, which are stored on root disks.
         state = coordinator.observe_service(service)
         if not state.primary or register.role(register.by_name[state.primary]) is SiteRole.DR:

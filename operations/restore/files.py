@@ -17,8 +17,9 @@ from operations.restore.service import RestoreService
 from operations.restore.target_time import format_utc
 from operations.restore.transfer import start_process
 from topology.derived.applications import list_applications
-from topology.derived.dependencies import app_account_name, find_app_store, find_candidates
+from topology.derived.dependencies import app_account_name, find_app_store
 from topology.derived.service_kind import list_databases
+from topology.kinds.app import find_app_database
 from topology.model import Cloud
 
 TOOL = "/usr/local/lib/govcloud/object_restore.py"
@@ -52,7 +53,7 @@ def list_application_data(cloud: Cloud) -> dict[str, ApplicationData]:
     """Return the data of the departments' applications and of the `kind: app` services, by current name."""
     found, services = {}, list_databases(cloud)
     for name in cloud.of_kind("app"):
-        database = next(iter(find_candidates(cloud, name, "postgresql")), None)
+        database = find_app_database(cloud, name)
         store = find_app_store(cloud, name)
         found[name] = ApplicationData(
             ((database, name.replace("-", "_")),) if database else (),

@@ -30,7 +30,7 @@ KNOWN = frozenset(ALLOWED_IMPORTS) | {"cli", "commands", "examples", "tests"}
 COMMAND_LINE = frozenset({"cli", "commands"})
 SLOW_TO_IMPORT = frozenset({*LAYERS[2:], "lab"})
 
-CONFINED_KINDS = ("mysql", "redis")
+CONFINED_KINDS = ("mysql", "postgresql", "redis")
 ENGINE_REGISTRIES = (
     "dr_drills/failover/engines.py",
     "dr_drills/failover/observe/engines.py",
@@ -51,6 +51,38 @@ KIND_REGISTRIES = {
     "topology/model/workloads.py": "the model's key",
 }
 """The modules whose imports and tables, but not functions, may name those kinds, and why."""
+POSTGRESQL_MODULES = {
+    "inventories/settings/app.py": "the demo application is written for PostgreSQL",
+    "inventories/settings/backup.py": "the variables of pgBackRest",
+    "inventories/settings/base.py": "not the kind, but the key for the release's version",
+    "inventories/settings/telemetry.py": "the variables of the PostgreSQL exporter",
+    "operations/maintenance/migrate.py": "moves a database with pg_dump",
+    "playbooks/host/failover/stalls.py": "the stall watch of PostgreSQL's hosts",
+    "stacks/store/address.py": "not the kind, but a state backend's URL scheme",
+    "topology/changes/data_flows.py": "not the kind, but an external system's key",
+    "topology/checks/data_flows.py": "not the kind, but an external system's key",
+    "topology/kinds/app.py": "the demo application is written for PostgreSQL",
+}
+"""The modules that may name PostgreSQL although their path has neither its name nor Patroni's, and why."""
+POSTGRESQL_DECLARATIONS = {
+    "dr_drills/failover/actions/diverged.py": "actions of the Patroni driver",
+    "dr_drills/failover/actions/servers.py": "actions of the Patroni driver",
+    "dr_drills/failover/actions/timelines.py": "actions of the Patroni driver",
+    "dr_drills/failover/observe/progress.py": "samples WAL replay and pg_rewind",
+    "dr_drills/repair/observe.py": "reads the lag in bytes, which only this kind's view has",
+    "dr_drills/workloads/database_targets.py": "the default kind is the demo application's",
+    "health/kinds/app.py": "the demo application is written for PostgreSQL",
+    "health/probes/database.py": "the libpq client, and the default kind of its logins",
+    "health/stalls.py": "the unit of each kind's stall watch",
+    "inventories/applications.py": "host variables omit the default kind",
+    "operations/maintenance/restart_order.py": "orders standby leaders, which only this kind's view has",
+    "playbooks/host/applications/settings.py": "host variables omit the default kind",
+    "topology/kinds/monitoring.py": "the monitored ports of each kind",
+    "topology/language/flow_descriptions.py": "not the kind, but an external system's key",
+    "topology/planning/cluster_state.py": "the default kind of a state",
+    "topology/planning/steps.py": "the default kind of a step rule",
+}
+"""The modules whose imports, tables and defaults, but not functions, may name PostgreSQL, and why."""
 
 
 @dataclass(frozen=True)
@@ -132,10 +164,17 @@ def find_leaked_kinds(source: Source) -> Iterator[str]:
     if source.path.startswith(("tests/", "examples/", "lab/openstack/")):  # OpenStack has a MySQL of its own
         return
     foreign = set(CONFINED_KINDS) - set(re.findall(r"[a-z]+", source.path))
-    in_functions = (node for function in source.functions() for node in ast.walk(function))
-    for node in in_functions if source.path in KIND_REGISTRIES else source.nodes:
+    if "patroni" in source.path or source.path in POSTGRESQL_MODULES:
+        foreign.discard("postgresql")
+    declared = {"postgresql"} if source.path in POSTGRESQL_DECLARATIONS else set()
+    if source.path in KIND_REGISTRIES:
+        declared = foreign
+    in_functions = {node for function in source.functions() for node in ast.walk(function)} if declared else ()
+    for node in source.nodes:
         if isinstance(node, ast.stmt | ast.expr):
-            yield from (f"{source.path}:{node.lineno} names {kind}" for kind in foreign & {*list_named_words(node)})
+            for kind in foreign.intersection(list_named_words(node)):
+                if kind not in declared or node in in_functions:
+                    yield f"{source.path}:{node.lineno} names {kind}"
 
 
 def endless_call(source: Source) -> Iterator[str]:

@@ -10,7 +10,7 @@ import pytest
 
 from dr_drills.failover.engines import DRIVER_CLASSES
 from playbooks.controller.plays import read_plays
-from tests.repository.rules import find_leaked_kinds
+from tests.repository.rules import POSTGRESQL_DECLARATIONS, POSTGRESQL_MODULES, find_leaked_kinds
 from tests.repository.sources import ROOT, Source
 from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import SERVICE_KIND_NAMES
@@ -74,6 +74,11 @@ def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
         ("health/readings.py", "from topology.model.mysql_packages import PACKAGES", True),
         ("health/readings.py", 'cloud.of_kind("redis")', True),
         ("health/readings.py", 'HELP = "a mysql service"', False),
+        ("health/readings.py", 'cloud.of_kind("postgresql")', True),
+        ("health/probes/patroni.py", 'cloud.of_kind("postgresql")', False),
+        ("health/stalls.py", 'UNITS = {"postgresql": ""}', False),
+        ("health/stalls.py", 'UNITS = {"mysql": ""}', True),
+        ("health/stalls.py", 'def check(kind): return kind == "postgresql"', True),
         ("health/kinds/mysql.py", "from health.probes import mysql", False),
         ("health/kinds/redis.py", "from health.probes import mysql", True),
         ("topology/model/workloads.py", 'KEYS = ("mysql",)', False),
@@ -83,3 +88,9 @@ def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
 def test_kind_is_named_only_by_its_modules_and_registries(path: str, text: str, *, is_leak: bool) -> None:
     """Prose may name it anywhere, and a registry may not hold logic about it."""
     assert any(find_leaked_kinds(Source(path, text))) is is_leak
+
+
+def test_every_exemption_for_postgresql_is_needed() -> None:
+    """An entry that is left behind would let the name return unnoticed."""
+    for path in POSTGRESQL_MODULES | POSTGRESQL_DECLARATIONS:
+        assert any(find_leaked_kinds(Source("unlisted.py", (ROOT / path).read_text(encoding="utf-8")))), path

@@ -135,7 +135,7 @@ def _find_incompatible_images(change: TopologyChange, pair: WorkloadChange) -> I
         yield Harm(REFUSED_CHANGE, ("images", image, "architecture") if is_edited else pair.locate("image"), message)
     path = ("images", image, "release") if is_edited else pair.locate("image")
     was, now = RELEASES[old.release].postgresql, RELEASES[new.release].postgresql
-    if pair.new.kind == "postgresql" and was != now:
+    if get_kind_spec(pair.new.kind).version_follows_release and was != now:
         message = Text(
             f"{name} would run PostgreSQL {now}, which cannot open its data of version {was}",
             f"{name} 将运行 PostgreSQL {now}，无法打开其 {was} 版的数据",

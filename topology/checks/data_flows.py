@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator
 
 from govcloud.text import Text
 from topology.derived.data_flows import map_database_services
+from topology.derived.service_kind import select_capable_services
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.language.suggestions import suggest_value
 from topology.model import Cloud
@@ -73,7 +74,7 @@ def _is_internal_move(cloud: Cloud, source: str, database: str, to: str, current
     One of the two must be `current`, the service that the application uses.
     """
     service, _, name = source.partition("/")
-    services = {service, to} & cloud.of_kind("postgresql").keys()
+    services = {service, to} & select_capable_services(cloud, lambda kind: kind.runs_data_flows).keys()
     return name == database and len(services) == 2 and current in services
 
 

@@ -77,7 +77,9 @@ class ServiceKindSpec:
 
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
     `elects_in_group` means that its servers elect the primary among themselves, without etcd.
-    `is_etcd_client` admits its servers to etcd.
+    `holds_etcd_lease` means that its primary holds a lease in etcd instead, which the failover agents can move.
+    `is_etcd_client` admits its servers to etcd. `has_platform_accounts` gives them the passwords of the superuser and
+    for replication. `version_follows_release` means that another Debian release's version cannot open its data.
     `replicates_data` means that `shape` models a live copy of its data at other sites. Without that, a kind with
     `keeps_data` meets no GB/T requirement on replication.
 
@@ -95,7 +97,11 @@ class ServiceKindSpec:
     replicates_data: bool = False
     is_database: bool = False
     elects_in_group: bool = False
+    holds_etcd_lease: bool = False
     is_etcd_client: bool = False
+    has_platform_accounts: bool = False
+    runs_data_flows: bool = False
+    version_follows_release: bool = False
     drilled: bool = False
     shape: Callable[[Cloud, str], tuple[FailureModel, Mapping[ServerSlot, HostGroup]]] | None = None
     down: Text = Text("none of its servers is left", "没有剩余的服务器")  # noqa: RUF009 - Text is immutable
@@ -106,6 +112,7 @@ class ServiceKindSpec:
     downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()
     name_account: Callable[[str], str] = str
     database_port: int = 0
+    count_pooler_clients: Callable[[Service], int] = lambda _service: 0
     internal_ports: tuple[int, ...] = ()
     backs_up_over_s3: bool = False
     estimate_backups: Callable[[int, Tier | None], BackupSpace] = estimate_backup_space
@@ -126,6 +133,17 @@ def is_database(service: Service) -> bool:
 def list_databases(cloud: Cloud) -> dict[str, Service]:
     """Return the database services of every engine, in the order of the file."""
     return {name: service for name, service in cloud.services.items() if is_database(service)}
+
+
+def select_capable_services(cloud: Cloud, is_capable: Callable[[ServiceKindSpec], bool]) -> dict[str, Service]:
+    """Return the services whose kind has a capability, in the order of the file."""
+    kinds = {name for name in SERVICE_KIND_NAMES if is_capable(get_kind_spec(name))}
+    return {name: service for name, service in cloud.services.items() if service.kind in kinds}
+
+
+def list_leased_databases(cloud: Cloud) -> dict[str, Service]:
+    """Return the database services whose primary holds a lease in etcd."""
+    return select_capable_services(cloud, lambda kind: kind.holds_etcd_lease)
 
 
 def matches_kind(service: Service, kind: str) -> bool:

@@ -20,6 +20,10 @@ from topology.review.context import ReviewContext, error_rule, warning_rule
 PORT = 443
 
 
+def find_app_database(cloud: Cloud, app: str) -> str | None:
+    return next(iter(find_candidates(cloud, app, "postgresql")), None)
+
+
 def _find_closed_apps(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.of_kind("app").items():
         if all(opening.port != PORT for opening in service.openings):

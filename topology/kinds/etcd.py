@@ -9,7 +9,13 @@ from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.dependencies import find_candidates
 from topology.derived.distances import round_trips
-from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec
+from topology.derived.service_kind import (
+    MANAGEMENT,
+    ZONE,
+    KindIngressRule,
+    ServiceKindSpec,
+    list_leased_databases,
+)
 from topology.derived.timings import MAX_ELECTION_MS, compute_etcd_timings
 from topology.diagnostics.rules import Problem
 from topology.failure_model.failure_state import EtcdModel, ServerSlot
@@ -78,7 +84,7 @@ def _build_failure_model(cloud: Cloud, name: str) -> tuple[EtcdModel, Mapping[Se
 
 
 def _list_proxy_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
-    databases = (one for one in cloud.of_kind("postgresql") if name in find_candidates(cloud, one, "etcd"))
+    databases = (one for one in list_leased_databases(cloud) if name in find_candidates(cloud, one, "etcd"))
     proxies = dict.fromkeys(proxy for one in databases for proxy in traffic.list_naming_services(cloud, one))
     yield from traffic.admit_other_zones(cloud, name, proxies, (2379,), "the proxies read the leader lease")
 

@@ -15,13 +15,14 @@ from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.failure_model.databases import DatabaseModel, count_etcd_voters
 from topology.failure_model.failure_state import EtcdModel, ServerSlot
 from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
-from topology.language.postgresql_parameters import PARAMETER_CHECKS
+from topology.language.postgresql_parameters import PARAMETER_CHECKS, count_pooler_clients
 from topology.model import Cloud, SiteRole
 from topology.model.values import duration
 from topology.review.context import ReviewContext, error_rule, warning_rule
+from topology.review.postgresql import SIZING_REVIEWS
 
 MIN_STRICT_REPLICAS = 3
-POOLER_PORT = 6432
+POOLER_PORT, PATRONI_PORT, PGBACKREST_PORT = 6432, 8008, 8432
 
 
 def _find_sync_without_standby(cloud: Cloud) -> Iterator[Problem]:
@@ -182,11 +183,11 @@ def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
     if has_pooler:
         yield KindIngressRule("tcp", POOLER_PORT, ZONE, "the proxies reach the connection pooler")
         yield KindIngressRule("tcp", POOLER_PORT, MANAGEMENT, "status logs in to the connection pooler")
-    proxied_ports = (5432, 8008, 2379, *([POOLER_PORT] if has_pooler else []))
+    proxied_ports = (5432, PATRONI_PORT, 2379, *([POOLER_PORT] if has_pooler else []))
     proxies = traffic.list_naming_services(cloud, name)
     yield from traffic.admit_other_zones(cloud, name, proxies, proxied_ports, "the proxies of its applications")
     stores = (store for store in cloud.of_kind("object-store") if name in traffic.list_store_databases(cloud, store))
-    yield from traffic.admit_other_zones(cloud, name, stores, (8008,), "object stores watch for a DR takeover")
+    yield from traffic.admit_other_zones(cloud, name, stores, (PATRONI_PORT,), "object stores watch for a DR takeover")
     runners = dict.fromkeys(flow.runner for flow in list_service_flows(cloud, name) if flow.runner in cloud.services)
     yield from traffic.admit_other_zones(cloud, name, runners, (5432,), "data flows from other databases")
 
@@ -200,11 +201,11 @@ KIND = ServiceKindSpec(
     ),
     ingress=(
         KindIngressRule("tcp", 5432, ZONE, "clients and replicas of the other sites"),
-        KindIngressRule("tcp", 8008, ZONE, "the proxies ask Patroni who is primary"),
+        KindIngressRule("tcp", PATRONI_PORT, ZONE, "the proxies ask Patroni who is primary"),
         KindIngressRule("tcp", 2379, ZONE, "a standby cluster's own consensus store"),
-        KindIngressRule("tcp", 8432, ZONE, "the backup repository asks for base backups"),
+        KindIngressRule("tcp", PGBACKREST_PORT, ZONE, "the backup repository asks for base backups"),
         KindIngressRule("tcp", 5432, MANAGEMENT, "drills write and count markers"),
-        KindIngressRule("tcp", 8008, MANAGEMENT, "status, and plans that promote"),
+        KindIngressRule("tcp", PATRONI_PORT, MANAGEMENT, "status, and plans that promote"),
         KindIngressRule("tcp", 2379, MANAGEMENT, "status, and plans that promote"),
     ),
     ingress_of=_list_ingress,
@@ -212,7 +213,13 @@ KIND = ServiceKindSpec(
     keeps_data=True,
     replicates_data=True,
     is_database=True,
+    holds_etcd_lease=True,
+    has_platform_accounts=True,
+    runs_data_flows=True,
+    version_follows_release=True,
     database_port=5432,
+    internal_ports=(PATRONI_PORT, PGBACKREST_PORT),
+    count_pooler_clients=count_pooler_clients,
     drilled=True,
     is_etcd_client=True,
     shape=build_database_model,
@@ -232,6 +239,7 @@ KIND = ServiceKindSpec(
         *PARAMETER_CHECKS,
     ),
     reviews=(
+        *SIZING_REVIEWS,
         error_rule(
             "T530",
             "The primary of a database is at an active site.",

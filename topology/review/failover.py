@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
+from topology.derived.service_kind import list_leased_databases
 from topology.derived.timings import MIN_RTO, SAFE_RTO, has_fast_failover
 from topology.diagnostics.rules import Problem
 from topology.model.values import duration
@@ -14,7 +15,7 @@ UNATTENDED_SCENARIO = "site-network-loss-unattended"
 
 
 def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
-    databases = {service.tier: name for name, service in context.cloud.of_kind("postgresql").items() if service.tier}
+    databases = {service.tier: name for name, service in list_leased_databases(context.cloud).items() if service.tier}
     for tier, database in databases.items():
         if MIN_RTO <= (rto := context.cloud.tiers[tier].rto) < SAFE_RTO:
             message = Text(
@@ -28,7 +29,7 @@ def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
 
 
 def _find_fast_without_sync(context: ReviewContext) -> Iterator[Problem]:
-    for name, service in context.cloud.of_kind("postgresql").items():
+    for name, service in list_leased_databases(context.cloud).items():
         tier = context.tier(service.tier)
         if tier and tier.failover == "fast" and not has_fast_failover(context.cloud, name):
             message = Text(
@@ -41,7 +42,7 @@ def _find_fast_without_sync(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_drills_without_agents(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
-    has_agents = any(has_fast_failover(cloud, name) for name in cloud.of_kind("postgresql"))
+    has_agents = any(has_fast_failover(cloud, name) for name in list_leased_databases(cloud))
     for name, drill in cloud.drills.items():
         if drill.scenario == UNATTENDED_SCENARIO and not has_agents:
             message = Text("no database has `failover: fast`", "没有数据库使用 `failover: fast`")

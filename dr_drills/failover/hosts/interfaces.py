@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
+from govcloud.text import Text
+
+NO_SSH_TEXT = Text("no SSH access to the hosts", "无法登录主机")
 FenceStatus = Mapping[str, bool | None]
 """Whether each firewall blocks a site's traffic, by host; None if the host did not respond."""
 FenceStatusBySite = Mapping[str, FenceStatus]

@@ -8,8 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.failover.observe import loss
-from dr_drills.failover.observe.loss import COUNT_ROWS_SCRIPT, DataLossEstimate, parse_write_rate
+from dr_drills.failover.observe import postgresql_loss
+from dr_drills.failover.observe.loss import DataLossEstimate
+from dr_drills.failover.observe.postgresql_loss import COUNT_ROWS_SCRIPT, parse_write_rate
 from inventories.fleet import Host
 from tests.dr_drills.pretence import certified
 from tests.dr_drills.workloads.server import running
@@ -73,9 +74,9 @@ def test_each_service_loses_rows_for_its_own_lag(monkeypatch):
         )
         for name, lag in lags
     }
-    monkeypatch.setattr(loss, "_read_statuses", lambda *_: statuses)
+    monkeypatch.setattr(postgresql_loss, "_read_statuses", lambda *_: statuses)
     hosts = SimpleNamespace(run=lambda *_: "20 2026-01-01T00:00:00 2026-01-01T00:00:10")
 
-    found = loss.estimate_data_loss(list(statuses), None, hosts)
+    found = postgresql_loss.estimate_data_loss(list(statuses), None, hosts)
 
     assert (found.seconds(NOW), found.rows_per_s, found.rows(NOW)) == (600, 4.0, 2 * 20 + 2 * 600)
