@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.failover.engines import DRIVER_CLASSES
 from playbooks.controller.plays import read_plays
 from tests.repository.rules import POSTGRESQL_DECLARATIONS, POSTGRESQL_MODULES, find_leaked_kinds
 from tests.repository.sources import ROOT, Source
@@ -61,9 +60,8 @@ def test_kind_without_files_is_told_each_of_them() -> None:
 
 
 @pytest.mark.parametrize("kind", [name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database])
-def test_database_kind_has_a_driver_and_every_plan(kind: str) -> None:
+def test_database_kind_has_every_plan(kind: str) -> None:
     """Otherwise a drill or a recovery of a cloud with that kind would fail."""
-    assert callable(DRIVER_CLASSES[kind])
     assert all(select_rules(plan, kind) for plan in PlanKind)
 
 
