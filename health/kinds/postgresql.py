@@ -7,15 +7,9 @@ from dataclasses import replace
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.findings import (
-    HealthFinding,
-    failed,
-    known_or_none,
-    probe_failure,
-    unknown,
-)
+from health.findings import HealthFinding, failed, known_or_none, probe_failure, unknown
 from health.postgresql import durability, watches
-from health.postgresql.view import LEADER_ROLES, DatabaseView, MemberStatus, _describe_lag
+from health.postgresql.view import LEADER_ROLES, DatabaseView, MemberStatus, describe_lag
 from health.probes.database import build_platform_login
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
@@ -188,7 +182,7 @@ def _check_lag(view: DatabaseView) -> Iterator[HealthFinding]:
         if member.lag_bytes is None:
             yield unknown(member.host, Text("the replication lag is unknown", "复制延迟未知"))
         elif member.lag_bytes > MAX_LAG_BYTES or (member.lag_seconds or 0) > MAX_LAG_SECONDS:
-            text = _describe_lag(member)
+            text = describe_lag(member)
             yield failed(member.host, text.en, text.zh)
         elif not member.streams:
             yield failed(member.host, "the standby is not streaming WAL", "备库未在流式接收 WAL")

@@ -8,10 +8,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from health.findings import (
-    Replica,
-    describe_unprobed_replica,
-)
+from health.findings import Replica, describe_unprobed_replica
 from health.probes.postgresql import PostgresReading
 from health.stalls import HostReadings, list_stalls
 
@@ -123,7 +120,7 @@ class DatabaseView:
             copies = ", ".join(self.synchronous)
             parts.append(Text(f"synchronous {copies or '-'}", f"同步 {copies or '-'}"))
         behind = [member for member in self.members if member.lag_bytes is not None]
-        parts += [_describe_lag(member) for member in behind]
+        parts += [describe_lag(member) for member in behind]
         return Text("; ".join(part.en for part in parts), "；".join(part.zh for part in parts))
 
     def document(self) -> dict[str, Any]:
@@ -157,7 +154,7 @@ def find_async_commit_settings(view: DatabaseView) -> Iterator[tuple[str, str, s
             )
 
 
-def _describe_lag(member: MemberStatus) -> Text:
+def describe_lag(member: MemberStatus) -> Text:
     seconds = "?" if member.lag_seconds is None else f"{member.lag_seconds:.1f}"
     return Text(
         f"{member.host} {member.lag_bytes} B / {seconds} s behind",

@@ -10,12 +10,7 @@ from typing import Literal
 from dr_drills.evidence.isolated_failovers import DataSource
 from inventories.hosts import PlannedHost
 from stacks.isolated_network.spec import SSH_PORT, AllowedTraffic
-from topology.derived.applications import (
-    HEALTH_PORT,
-    HTTPS_PORT,
-    DeclaredApplication,
-    ResolvedNeed,
-)
+from topology.derived.applications import HEALTH_PORT, HTTPS_PORT, DeclaredApplication, ResolvedNeed
 from topology.kinds import object_store
 
 CopyKind = Literal["database", "store", "application"]

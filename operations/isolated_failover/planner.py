@@ -18,11 +18,7 @@ from operations.isolated_failover.plan import (
     IsolatedFailoverPlan,
     PlannedTestServer,
 )
-from topology.derived.applications import (
-    DeclaredApplication,
-    find_application,
-    list_applications,
-)
+from topology.derived.applications import DeclaredApplication, find_application, list_applications
 from topology.derived.hostnames import server_name
 from topology.derived.service_kind import get_kind_spec, is_database
 from topology.language.drill_requirements import TEST_FAILOVER

@@ -72,6 +72,7 @@ def find_release_mismatches(register: HostRegistry, readings: Readings) -> tuple
 def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: object) -> Iterator[Text]:
     """Yield the reasons why a host's root disk must not be erased. `reading` is the result of reading its metrics."""
     service = register.service(host)
+    kind = get_kind_spec(service.kind)
     if service.kind == MANAGED_APPLICATION:
         yield from _list_application_blockers(register, host)
     elif KIND_SETTINGS[service.kind].DATA:
@@ -84,9 +85,7 @@ def list_reimage_blockers(register: HostRegistry, host: PlannedHost, reading: ob
                 "reimaging would erase data on the root disk: set `volume_gb` and run `deploy --move-data` first",
                 "其数据在系统盘上：请先设置 `volume_gb` 并执行 `deploy --move-data`",
             )
-        elif get_kind_spec(
-            service.kind
-        ).version_follows_release and reading.system.release != register.cloud.release_of(host.service):
+        elif kind.version_follows_release and reading.system.release != register.cloud.release_of(host.service):
             yield Text(
                 "the new image's PostgreSQL major version cannot read this host's data: see `govcloud migrate`",
                 "PostgreSQL 的其他主版本无法读取其数据：见 `govcloud migrate`",

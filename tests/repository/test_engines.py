@@ -23,12 +23,13 @@ from operations.isolated_failover.engines import ISOLATED_CACHES, ISOLATED_DATAB
 from operations.restore.engines import CACHE_FLUSHERS, CLUSTER_REBUILDERS, REBUILD_TIME_FINDERS, RESTORE_ENGINES
 from tests.repository.rules import ENGINE_REGISTRIES
 from tests.repository.sources import ROOT
+from topology.derived.applications import SERVICE_KIND_BY_NEED_KEY
 from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.planning.shared_rules import GROUP_KINDS
 
 DATABASE_KINDS = {name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database}
-CACHE_KINDS = {"redis"}
+CACHE_KINDS = {SERVICE_KIND_BY_NEED_KEY["cache"]}
 REGISTRIES = {
     "KIND_SETTINGS": (KIND_SETTINGS, SERVICE_KIND_NAMES),
     "DATABASE_SETTINGS": (DATABASE_SETTINGS, DATABASE_KINDS),

@@ -78,8 +78,8 @@ class ServiceKindSpec:
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
     `elects_in_group` means that its servers elect the primary among themselves, without etcd.
     `holds_etcd_lease` means that its primary holds a lease in etcd instead, which the failover agents can move.
-    `is_etcd_client` admits its servers to etcd. `has_platform_accounts` gives them the passwords of the superuser and
-    for replication. `version_follows_release` means that another Debian release's version cannot open its data.
+    `is_etcd_client` admits its servers to etcd. `has_platform_accounts` gives them the superuser and replication
+    passwords. `version_follows_release` means that another Debian release's version cannot open its data.
     `replicates_data` means that `shape` models a live copy of its data at other sites. Without that, a kind with
     `keeps_data` meets no GB/T requirement on replication.
 

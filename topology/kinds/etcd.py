@@ -9,13 +9,7 @@ from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.dependencies import find_candidates
 from topology.derived.distances import round_trips
-from topology.derived.service_kind import (
-    MANAGEMENT,
-    ZONE,
-    KindIngressRule,
-    ServiceKindSpec,
-    list_leased_databases,
-)
+from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceKindSpec, list_leased_databases
 from topology.derived.timings import MAX_ELECTION_MS, compute_etcd_timings
 from topology.diagnostics.rules import Problem
 from topology.failure_model.failure_state import EtcdModel, ServerSlot

@@ -23,6 +23,7 @@ from topology.planning.cluster_state import (
     to_tristate,
 )
 
+# The two probes are part of this module's interface, `GroupObserver`.
 __all__ = ["build_group_state", "make_test_write", "read_member"]
 
 
