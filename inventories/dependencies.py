@@ -8,6 +8,7 @@ from __future__ import annotations
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.derived.dependencies import find_candidates
+from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
 
 
@@ -47,4 +48,6 @@ def find_dependency(cloud: Cloud, service: str, kind: str) -> str | None:
 def list_dependents(cloud: Cloud, service: str, kind: str) -> tuple[str, ...]:
     """Return the services of `kind` that depend on `service`, in topology order."""
     service_kind = cloud.services[service].kind
+    if all(need.kind != service_kind for need in get_kind_spec(kind).needs):
+        return ()
     return tuple(name for name in cloud.of_kind(kind) if require_dependency(cloud, name, service_kind) == service)

@@ -45,3 +45,11 @@ def test_dependents_of_a_database_are_the_applications_that_use_it() -> None:
 
     assert list_dependents(registry.cloud, "citizen-db", "app") == ("taxes",)
     assert list_dependents(registry.cloud, "other-db", "app") == ("permits",)
+
+
+def test_service_of_a_kind_that_nothing_needs_has_no_dependents() -> None:
+    """MySQL would otherwise not get the password of its probe database, which an app's database replaces."""
+    cloud = clouds.hosts(content=clouds.service("mysql"), permits=clouds.service("app")).cloud
+
+    assert "permits" in list_dependents(cloud, "citizen-db", "app")
+    assert list_dependents(cloud, "content", "app") == ()
