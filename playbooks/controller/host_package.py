@@ -75,6 +75,7 @@ LOADER = """\
 import json, sys, types
 for name, source in {sources!r}:
     module = sys.modules[name] = types.ModuleType(name)
+    module.__file__ = "/usr/local/lib/govcloud/" + name.replace(".", "/") + ".py"
     exec(compile(source, name, "exec"), module.__dict__)
 """
 _IMPORT = re.compile(rf"^ *from ({re.escape(PACKAGE)}[\w.]*) import (\([^)]*\)|[^#\n]*)", re.MULTILINE)
