@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs missing test dependencies from Debian, PyPI and conda-forge, without configuring or starting any server.
 set -eu
+umask 022 # servers run these programs under their own accounts
 tools=$PWD/.venv/tools # tests/conftest.py puts it on PATH
 PATH=$PATH:/usr/sbin:$tools
 has() {
@@ -12,40 +13,91 @@ apt_get() {
         -o APT::Install-Recommends=false -o APT::Sandbox::User=root "$@" >/dev/null
 }
 
+folder=$(mktemp -d) no_cluster='' background=''
+trap 'wait; rm -rf "$folder" "$no_cluster"' EXIT
+trap 'exit 130' INT TERM
+# The downloads and the unpacking overlap with dpkg, which uses one core and mostly waits for the disk.
+start_job() {
+    "$@" &
+    background="$background $!"
+}
+wait_for_jobs() {
+    for job in $background; do wait "$job"; done
+}
+
 # The programs that Debian lacks, each with its package and checksum.
 CONDA_PROGRAMS='minio minio-server-2025.01.20.14.49.07-hbcca054_1 64ec235861580506d91aea596e7459afe2587322567246a35b247318606db43b
 actionlint actionlint-1.7.12-h8bc977c_0 1fff5ee0d83045ef90104ca83f52b4c44feb4ab2036fc7903fe9733f50721209'
+# The tests run the versions of MySQL and Swift that hosts get.
+MYSQL_LOCK=topology/model/mysql_packages.py SWIFT_LOCK=playbooks/locks/object_store.txt
+LIST_MYSQL='import runpy, sys
+for package in runpy.run_path(sys.argv[1])["PACKAGES"].items(): print(*package)'
+UNPACK_MYSQL='import pathlib, sys
+from playbooks.host.mysql.install import unpack_package
+target, *files = map(pathlib.Path, sys.argv[1:])
+for file in files: unpack_package(file, target)'
+has_mysql() {
+    cmp -s "$MYSQL_LOCK" "$tools/mysql/lock.txt"
+}
 needs_conda() {
-    ! { has minio && has actionlint; } && [ "$(uname -sm)" = "Linux x86_64" ]
+    ! { has minio && has actionlint && has_mysql; } && [ "$(uname -sm)" = "Linux x86_64" ]
+}
+download_from_conda() { # PACKAGE SHA256 FILE
+    curl -fsSL --retry 3 --max-time 600 --create-dirs -o "$3" "https://conda.anaconda.org/conda-forge/linux-64/$1.conda"
+    echo "$2  $3" | sha256sum --check --quiet
 }
 # A conda package is a zip file around a tar archive, so unpacking it needs no conda client.
-install_from_conda() (
-    download=$(mktemp -d)
-    trap 'rm -rf "$download"' EXIT
-    cd "$download"
+install_conda_programs() {
     echo "$CONDA_PROGRAMS" | while read -r program package sha256; do
         has "$program" && continue
         echo "getting $program for the tests from conda-forge" >&2
-        curl -fsSL --retry 3 --max-time 600 -o package.conda "https://conda.anaconda.org/conda-forge/linux-64/$package.conda"
-        echo "$sha256  package.conda" | sha256sum --check --quiet
-        unzip -p package.conda "pkg-$package.tar.zst" | tar --zstd -x "bin/$program"
-        install -D "bin/$program" "$tools/$program"
+        download_from_conda "$package" "$sha256" "$folder/conda/$package"
+        unzip -p "$folder/conda/$package" "pkg-$package.tar.zst" | tar --zstd -x -C "$folder/conda" "bin/$program"
+        install -D "$folder/conda/bin/$program" "$tools/$program"
+    done
+}
+install_mysql() {
+    echo "getting MySQL for the tests from conda-forge" >&2
+    packages=$(.venv/bin/python -c "$LIST_MYSQL" "$MYSQL_LOCK")
+    echo "$packages" | while read -r package sha256; do
+        download_from_conda "$package" "$sha256" "$folder/mysql/$package"
+    done
+    rm -rf "$tools/mysql"
+    mkdir -p "$tools/mysql"
+    .venv/bin/python -c "$UNPACK_MYSQL" "$tools/mysql" "$folder"/mysql/*
+    cp "$MYSQL_LOCK" "$tools/mysql/lock.txt"
+}
+start_conda_jobs() {
+    needs_conda || return 0
+    start_job install_conda_programs
+    has_mysql || start_job install_mysql
+}
+install_swift() {
+    echo "getting Swift for the tests from PyPI" >&2
+    .venv/bin/uv venv -q --clear --python .venv/bin/python "$tools/swift"
+    timeout 600 .venv/bin/uv pip install -q --compile-bytecode --python "$tools/swift/bin/python" -r "$SWIFT_LOCK"
+    cp "$SWIFT_LOCK" "$tools/swift/lock.txt"
+}
+unpack_debian_packages() (
+    mkdir -p "$tools" "$folder/debian"
+    cd "$folder/debian"
+    # shellcheck disable=SC2086  # a list of package names
+    apt_get download $unpacked
+    for package in *.deb; do dpkg-deb --extract "$package" .; done
+    for schema in usr/share/zabbix-server-pgsql/*.sql.gz usr/share/doc/osmosis/examples/pgsnapshot_schema_0.6.sql; do
+        [ ! -e "$schema" ] || install -D -m 644 -t "$tools/schemas" "$schema"
+    done
+    for program in usr/bin/promtool usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
+        [ ! -e "$program" ] || install "$program" "$tools"
     done
 )
 
-# The tests of the object store run the version of Swift that its hosts get.
-swift_lock=playbooks/locks/object_store.txt
-if ! cmp -s "$swift_lock" "$tools/swift/lock.txt"; then
-    echo "getting Swift for the tests from PyPI" >&2
-    .venv/bin/uv venv -q --clear --python .venv/bin/python "$tools/swift"
-    timeout 600 .venv/bin/uv pip install -q --compile-bytecode --python "$tools/swift/bin/python" -r "$swift_lock"
-    cp "$swift_lock" "$tools/swift/lock.txt"
-fi
+cmp -s "$SWIFT_LOCK" "$tools/swift/lock.txt" || start_job install_swift
 
-installed='' unpacked=''
+prerequisites='' installed='' unpacked=''
 has systemd-analyze || installed="$installed systemd"
 has ip || installed="$installed iproute2"
-has curl || installed="$installed curl"
+has curl || prerequisites="$prerequisites curl"
 has nft || installed="$installed nftables"
 has s3fs || installed="$installed s3fs"
 has rsync || installed="$installed rsync"
@@ -57,6 +109,11 @@ has chromium-headless-shell chromium chromium-browser google-chrome chrome || in
 has sysbench || installed="$installed sysbench"
 has shellcheck || installed="$installed shellcheck"
 has pre-commit || installed="$installed pre-commit"
+# The programs of MySQL and Redis hosts need Debian's own files. redis-tools has the server, but not its service.
+has /usr/bin/restic || installed="$installed restic"
+has /usr/bin/redis-check-rdb || installed="$installed redis-tools"
+[ -e /usr/lib/python3/dist-packages/pymysql ] || installed="$installed python3-pymysql"
+[ -e /usr/lib/python3/dist-packages/redis ] || installed="$installed python3-redis"
 # These packages are only unpacked, because installing them would enable their services.
 has promtool || unpacked="$unpacked prometheus"
 has prometheus-blackbox-exporter || unpacked="$unpacked prometheus-blackbox-exporter"
@@ -67,41 +124,31 @@ has pgbouncer || { unpacked="$unpacked pgbouncer" installed="$installed libevent
 [ -e "$tools/schemas/schema.sql.gz" ] || unpacked="$unpacked zabbix-server-pgsql"
 [ -e "$tools/schemas/pgsnapshot_schema_0.6.sql" ] || unpacked="$unpacked osmosis"
 if needs_conda; then
-    has unzip || installed="$installed unzip"
-    has zstd || installed="$installed zstd"
-    [ -e /etc/ssl/certs/ca-certificates.crt ] || installed="$installed ca-certificates"
-fi
-if [ -z "$installed$unpacked" ]; then
-    if needs_conda; then install_from_conda; fi
-    exit 0
-fi
-if [ "$(id -u)" != 0 ] || ! has apt-get; then
-    echo "some tests need these Debian packages, which only root can get:$installed$unpacked" >&2
-    exit 0
+    has unzip || prerequisites="$prerequisites unzip"
+    has zstd || prerequisites="$prerequisites zstd"
+    [ -e /etc/ssl/certs/ca-certificates.crt ] || prerequisites="$prerequisites ca-certificates"
 fi
 
-echo "getting Debian packages for the tests:$installed$unpacked" >&2
-folder=$(mktemp -d) no_cluster=/etc/postgresql-common/createcluster.d/govcloud-tests.conf
-trap 'rm -rf "$folder" "$no_cluster"' EXIT
-apt_get update
-case $installed in *postgresql*)
-    apt_get install postgresql-common
-    mkdir -p "${no_cluster%/*}"
-    echo "create_main_cluster = false" >"$no_cluster"
-    ;;
-esac
-# shellcheck disable=SC2086  # a list of package names
-[ -z "$installed" ] || apt_get install $installed
-mkdir -p "$tools"
-cd "$folder"
-for package in $unpacked; do
-    apt_get download "$package"
-    dpkg-deb --extract "$package"_*.deb .
-done
-for schema in usr/share/zabbix-server-pgsql/*.sql.gz usr/share/doc/osmosis/examples/pgsnapshot_schema_0.6.sql; do
-    [ ! -e "$schema" ] || install -D -m 644 -t "$tools/schemas" "$schema"
-done
-for program in usr/bin/promtool usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
-    [ ! -e "$program" ] || install "$program" "$tools"
-done
-if needs_conda; then install_from_conda; fi
+missing=$prerequisites$installed$unpacked
+if [ -z "$missing" ]; then
+    start_conda_jobs
+elif [ "$(id -u)" != 0 ] || ! has apt-get; then
+    echo "some tests need these Debian packages, which only root can get:$missing" >&2
+else
+    echo "getting Debian packages for the tests:$missing" >&2
+    apt_get update
+    case $installed in *postgresql*)
+        prerequisites="$prerequisites postgresql-common"
+        no_cluster=/etc/postgresql-common/createcluster.d/govcloud-tests.conf
+        mkdir -p "${no_cluster%/*}"
+        echo "create_main_cluster = false" >"$no_cluster"
+        ;;
+    esac
+    [ -z "$unpacked" ] || start_job unpack_debian_packages
+    # shellcheck disable=SC2086  # a list of package names
+    [ -z "$prerequisites" ] || apt_get install $prerequisites
+    start_conda_jobs
+    # shellcheck disable=SC2086  # a list of package names
+    [ -z "$installed" ] || apt_get install $installed
+fi
+wait_for_jobs
