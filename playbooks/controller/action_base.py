@@ -74,8 +74,8 @@ class GovcloudAction(ActionBase):  # type: ignore[misc]  # Ansible has no type a
         result: dict[str, Any] = super().run(tmp, task_vars)
         _, arguments = self.validate_argument_spec(self.ARGUMENTS)
         self._host = task_vars["inventory_hostname"]
-        if self._display.verbosity > 2:
-            self._play_context.no_log = True  # The SSH plugin would print the host's raw output.
+        if max(self._display.verbosity, self._display.log_verbosity) > 2:  # SSH would print the host's raw output.
+            self._connection._play_context.no_log = True  # noqa: SLF001 - no public access
         try:
             result |= self._find_refusal(task_vars) or self.act(arguments, task_vars)
         except GovcloudError as error:
