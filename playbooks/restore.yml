@@ -13,3 +13,4 @@
       ansible.builtin.import_role:
         name: backup
         tasks_from: restore
+      when: not ansible_check_mode

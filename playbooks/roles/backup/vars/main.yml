@@ -91,7 +91,7 @@ backup_empty: "{{ backup_names | difference(backup_full) | difference(backup_fol
 backup_marked: >-
   {%- set found = {} -%}
   {%- for stanza in backup_stanzas -%}
-  {%- for host in stanza.hosts if host.name in hostvars and hostvars[host.name].backup_mark.stdout is defined -%}
+  {%- for host in stanza.hosts if host.name in hostvars and hostvars[host.name].backup_mark.stdout | default('') -%}
   {%- set mark = hostvars[host.name].backup_mark.stdout | from_json -%}
   {%- if mark.primary -%}{%- set _ = found.update({stanza.name: mark}) -%}{%- endif -%}
   {%- endfor -%}
