@@ -26,6 +26,8 @@ from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, Re
 
 HEALTHY = settle(SimulatedCloud(), [])
 WALKS = 150
+MIN_COMPLETED_WALKS = 25
+"""Random faults make many plans refuse, but a plan that never acts would keep every invariant too."""
 
 
 def require_plan(kind: PlanKind, truth: SimulatedCloud, context: PlanContext, observer: str) -> Plan:
@@ -63,10 +65,11 @@ def test_plan_interrupted_anywhere_keeps_every_invariant(kind: PlanKind) -> None
         history: list[str] = []
         context, observers = random.choice(CASES[kind])
         truth = prepare_state(kind, context, random, history)
+        prepared_events = len(history)
         truth, done = follow_plan(truth, kind, context, random.choice(observers), random, history)
-        completed += done
+        completed += done and len(history) > prepared_events
         truth = random_walk(truth, random, history, faults=random.randrange(2), steps=6)
-    print(f"{kind}: {completed} of {WALKS} walks came to the plan's end")
+    assert completed >= MIN_COMPLETED_WALKS
 
 
 def test_switchover_when_healthy_moves_the_primary_without_loss() -> None:

@@ -97,6 +97,10 @@ def miss_promotion() -> SimulatedCloud:
 def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history: list[str]) -> SimulatedCloud:
     """Return a state in which the plan has work to do, running its preceding plan first if it has one."""
     truth = miss_promotion() if kind is PlanKind.FORCED_FAILOVER else settle(SimulatedCloud(), history)
+    if kind is PlanKind.RESTART:
+        truth = replace(truth.write("a"), stopped=frozenset(CITY), minds=frozenset())
+    if kind is PlanKind.FAILOVER_BY_LEASE and random.random() < 0.5:
+        return replace(truth.write("a"), cut=frozenset(context.lost))
     if kind not in PRECEDING_PLANS:
         return random_walk(truth, random, history, faults=random.randrange(3))
     first = random.choice(PRECEDING_PLANS[kind])
