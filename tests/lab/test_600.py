@@ -21,11 +21,10 @@ from tests.lab.command import Govcloud
 from tests.lab.conftest import TestCity
 from tests.lab.single_site import LAB, SingleSiteDeployment, active_sites
 
-pytestmark = [*LAB, pytest.mark.bench, pytest.mark.timeout(1200)]
+pytestmark = [*LAB, pytest.mark.bench, pytest.mark.timeout(1800)]
 
-ROUNDS = int(os.environ.get("GOVCLOUD_BENCH_ROUNDS") or 1)
-MOST_ROUNDS = max(ROUNDS, 2)
-"""A first round beyond the limit is measured once more: on a shared machine one figure says little."""
+ROUNDS = int(os.environ.get("GOVCLOUD_BENCH_ROUNDS") or 3)
+"""Fixed before measuring, so that a miss gets no second chance. The median of three tolerates one disturbed round."""
 DEPARTMENTS = 40
 LEAST = 600
 LIMIT = 1.3
@@ -59,9 +58,7 @@ def test_600_resources_take_hardly_longer_than_a_bare_client(testcity: TestCity,
     assert count >= LEAST
     ours: list[Cost] = []
     bare: list[Cost] = []
-    for number in range(MOST_ROUNDS):
-        if number >= ROUNDS and _ratio(ours, bare) <= LIMIT:
-            break
+    for number in range(ROUNDS):
         recording = tmp_path / f"calls-{number}.json"
         ours.append(_deployed(single_site, recording))
         calls = len(json.loads(recording.read_text(encoding="utf-8")))
