@@ -5,6 +5,7 @@ from __future__ import annotations
 import types
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
+from functools import lru_cache
 from typing import Any, Union, get_args, get_origin
 
 from pydantic import BeforeValidator
@@ -20,6 +21,7 @@ def object_at(path: Path) -> type[Strict] | None:
     return here if _is_object(here) else None
 
 
+@lru_cache(maxsize=4096)  # the revisions of a topology repeat nearly all paths
 def takes_only_text(path: Path) -> bool:
     """Return whether the value at `path` is always written as text, such as a name, a schedule or a day."""
     annotation = _find_type(path)
