@@ -32,6 +32,8 @@ def shown_help(text: str) -> dict[str, str]:
 
 def real_helps(lines: set[str]) -> dict[str, str]:
     """Return what the commands print on a plain terminal in English; one process for all of them."""
+    if not lines:
+        return {}
     settings = {**os.environ, "LANG": "C.UTF-8", "LC_ALL": "C.UTF-8", "COLUMNS": "80", "NO_COLOR": "1"}
     words = [sys.executable, "-m", "tests.docs.speak", *sorted(lines)]
     done = subprocess.run(words, cwd=ROOT, env=settings, capture_output=True, text=True, check=True, timeout=120)

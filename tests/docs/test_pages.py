@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+from functools import cache
 from typing import TYPE_CHECKING
 
 import pytest
@@ -35,17 +36,22 @@ def list_anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
+@cache
+def build_command():
+    return get_command(cli.app)
+
+
 def commands() -> set[str]:
     """Return the full name of every command that --help lists: `deploy`, `lab up`, ..."""
     names = set()
-    for name, entry in get_command(cli.app).commands.items():  # type: ignore[attr-defined] # the root is a group
+    for name, entry in build_command().commands.items():  # type: ignore[attr-defined] # the root is a group
         names |= {f"{name} {sub}" for sub, one in getattr(entry, "commands", {}).items() if not one.hidden} or {name}
     return names
 
 
 def parse(line: str) -> None:
     """Parse a command line without running it; raise the usage error that a user would get."""
-    entry, context, words = get_command(cli.app), None, shlex.split(line)
+    entry, context, words = build_command(), None, shlex.split(line)
     while True:
         context = entry.make_context(words[0], words[1:], parent=context)
         if not hasattr(entry, "commands") or "--help" in words:

@@ -19,7 +19,8 @@ del QUANZHOU_DATA["rehearsals"]
 
 def load_cases(name: str) -> list[dict[str, Any]]:
     """Return the test cases of a file in tests/bad/changes."""
-    table: list[dict[str, Any]] = yaml.safe_load((BAD / "changes" / f"{name}.yaml").read_text(encoding="utf-8"))
+    text = (BAD / "changes" / f"{name}.yaml").read_bytes()
+    table: list[dict[str, Any]] = yaml.load(text, yaml.CSafeLoader)
     return table
 
 

@@ -96,15 +96,18 @@ def test_town_has_no_findings(tmp_path: Path) -> None:
     assert read(write_town(tmp_path)).findings == ()
 
 
+@pytest.fixture(scope="module")
+def validator() -> jsonschema.Draft202012Validator:
+    return jsonschema.Draft202012Validator(json_schema())
+
+
 @pytest.mark.parametrize(
     "path",
     [p for p in FILES if all(rule_id.startswith("T1") for rule_id, _, _ in read_expected_findings(p))],
     ids=lambda path: path.stem,
 )
-def test_schema_error_is_also_rejected_by_json_schema(path: Path) -> None:
+def test_schema_error_is_also_rejected_by_json_schema(path: Path, validator: jsonschema.Draft202012Validator) -> None:
     """An editor reports the same errors as the loader, as far as JSON Schema can express them."""
-    validator = jsonschema.Draft202012Validator(json_schema())
-
     valid = validator.is_valid(yaml.safe_load(path.read_bytes()))
 
     assert valid == (path.stem in BEYOND_SCHEMA)

@@ -22,12 +22,14 @@ def review_ids(folder: Path, changes: dict[str, Any]) -> set[str]:
     return {finding.id for finding in validate([write_quanzhou(folder, changes)]).findings}
 
 
+@pytest.mark.usefixtures("cached_schedules")
 @pytest.mark.parametrize("case", load_cases("mistakes"), ids=lambda case: case["what"])
 def test_known_mistake_is_reported_by_its_rule(case: dict[str, Any], tmp_path: Path) -> None:
     """Each change in mistakes.yaml triggers the rule that it names."""
     assert case["rule"] in review_ids(tmp_path, case["set"])
 
 
+@pytest.mark.usefixtures("cached_schedules")
 @pytest.mark.parametrize("case", load_cases("more") + load_cases("incidents"), ids=lambda case: case["what"])
 def test_further_mistake_is_reported_or_a_known_gap(case: dict[str, Any], tmp_path: Path) -> None:
     """A case without a rule is a known gap and must yield no findings."""
@@ -36,12 +38,14 @@ def test_further_mistake_is_reported_or_a_known_gap(case: dict[str, Any], tmp_pa
     assert case["rule"] in ids if case["rule"] else not ids
 
 
+@pytest.mark.usefixtures("cached_schedules")
 @pytest.mark.parametrize("case", load_cases("harmless"), ids=lambda case: case["what"])
 def test_harmless_change_yields_no_findings(case: dict[str, Any], tmp_path: Path) -> None:
     """A valid change yields no findings of any severity."""
     assert review_ids(tmp_path, case["set"]) == set()
 
 
+@pytest.mark.usefixtures("cached_schedules")
 @pytest.mark.parametrize("case", load_cases("limits"), ids=lambda case: case["rule"])
 def test_rule_triggers_only_beyond_its_limit(case: dict[str, Any], tmp_path: Path) -> None:
     """One change just violates the rule, and the other just satisfies it."""

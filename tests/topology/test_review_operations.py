@@ -22,6 +22,7 @@ def test_unchanged_prefecture_has_no_findings(tmp_path: Path) -> None:
     assert review_prefecture(tmp_path, {}) == []
 
 
+@pytest.mark.usefixtures("cached_schedules")
 @pytest.mark.parametrize("case", load_cases("operations"), ids=lambda case: case["rule"])
 def test_rule_reports_its_mistake_but_not_the_near_miss(case: dict[str, Any], tmp_path: Path) -> None:
     """The finding has both languages and a path that `accepted` can name. The near miss is reviewed, not refused."""
