@@ -16,7 +16,7 @@ from tests.lab.serve.leftovers import diff_snapshots, snapshot_lab
 from tests.lab.single_site import LAB
 from tests.lab.wires import eventually
 
-pytestmark = [*LAB, pytest.mark.city, pytest.mark.bench, pytest.mark.timeout(7200)]
+pytestmark = [*LAB, pytest.mark.city, pytest.mark.deaths, pytest.mark.timeout(7200)]
 
 WELL_S = 120.0
 PEOPLE = ("li.na", "chen.jing")

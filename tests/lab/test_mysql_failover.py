@@ -1,4 +1,4 @@
-"""MySQL on a cloud that has no other database: one failover for `make test`, and rarer recoveries and plans."""
+"""MySQL on a cloud that has no other database: one failover for CI, and rarer recoveries and plans."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from topology.validate import validate
 
 @pytest.mark.parametrize("name", REDUCTIONS)
 def test_profile_is_valid_and_has_the_sites_of_its_example(name, tmp_path):
-    """A change to an example must not break a lab test that `make test` does not run."""
+    """A change to an example must not break a lab test that CI does not run."""
     path = write_profile(name, tmp_path)
 
     assert [finding for finding in validate([path]).findings if finding.severity.value == "error"] == []

@@ -17,6 +17,11 @@ CLI_PASSPHRASE = "password"
 CLI_SALT = "v1:fozI5u6B030=:v1:F+6ZduKKd8G0/V7L:PGMFeIzwobWRKmEAzUdaQHqC5mMRIQ=="
 
 
+@pytest.fixture
+def reuse_derived_keys() -> None:
+    """Override the global fixture, because these tests need new salts."""
+
+
 def test_encrypted_value_decrypts_to_the_original() -> None:
     """The ciphertext does not contain the value."""
     secrets = SecretsCipher(PASSPHRASE)
