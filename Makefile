@@ -1,4 +1,4 @@
-# make quickstart: a small city and its first drill · make demo: the full Quanzhou · make test: what CI runs · make check: lint, types and unit tests
+# docs/development.md describes the targets, and tests/suites.py assigns the tests to them.
 TOPOLOGY := topology/quanzhou.yaml
 QUICKSTART := quickstart
 BIN := .venv/bin
@@ -6,7 +6,7 @@ BIN := .venv/bin
 # Container images often disable bytecode caching, which delays the start of every test worker by 6 s.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: quickstart demo clouds bundle test extended check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
+.PHONY: quickstart demo clouds bundle test acceptance release release-status extended check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
 .DEFAULT_GOAL := check
 
 quickstart:
@@ -24,9 +24,26 @@ clouds: install
 bundle: install
 	$(BIN)/govcloud bundle $(TOPOLOGY) </dev/null
 
-test: check
-	$(BIN)/pytest -q -n 3 --dist loadfile -m "slow and not (lab or bench or city or pulumi_cli or extended)" </dev/null
-	$(BIN)/pytest --durations=12 -m "(lab or pulumi_cli) and not (bench or city or lab_internals or extended)" </dev/null
+# Three workers fill two cores, because many tests wait for a server. More would upset those that depend on timing.
+PARALLEL_PYTEST := $(BIN)/pytest -q -n 3 --dist loadfile
+
+# mypy uses one core, so it runs while the tools are downloaded.
+test: install
+	@$(MAKE) -s -j2 -O -o install tools lint types
+	$(PARALLEL_PYTEST) --suite=test </dev/null
+
+acceptance: tools
+	$(PARALLEL_PYTEST) --suite=slowest </dev/null
+	$(BIN)/pytest --durations=12 --suite=labs </dev/null
+
+# Some shells export GROUP as the user's Unix group. Only the command line may set it.
+GROUP :=
+
+release: tools
+	exec $(BIN)/python -m tests.release $(GROUP) </dev/null
+
+release-status: install
+	@$(BIN)/python -m tests.release --status </dev/null
 
 extended: tools
 	$(BIN)/pytest --durations=12 -m "extended and not (bench or city)" </dev/null
@@ -65,7 +82,7 @@ lab: install
 	$(BIN)/pytest -q -m "lab_internals and not city" </dev/null
 
 city: install
-	$(BIN)/pytest -q -s -m "city and not (bench or year)" </dev/null
+	$(BIN)/pytest -q -s -m "city and not (bench or year or deaths)" </dev/null
 
 year: install
 	$(BIN)/pytest -q -s -m year </dev/null
@@ -73,7 +90,7 @@ year: install
 bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench </dev/null
 	$(BIN)/pytest -q -s -m bench tests/playbooks/host/flows tests/playbooks/host/object_store </dev/null
-	$(BIN)/pytest -q -s -m bench tests/lab --ignore tests/lab/test_controller_death.py </dev/null
+	$(BIN)/pytest -q -s -m bench tests/lab </dev/null
 
 rto: install
 	$(BIN)/pytest -q -s tests/bench/test_failover.py </dev/null
