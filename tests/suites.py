@@ -22,6 +22,7 @@ SLOWEST_PATHS = (
     "inventories/",
     "lab/hosts/",
     "lab/test_fixtures.py",
+    "operations/test_plain_ansible.py",
     "playbooks/controller/",
     "playbooks/host/backup/",
     "playbooks/host/database/test_patroni_application_databases.py",
