@@ -51,7 +51,7 @@ def wait_for_first_backups(city: DeployedCity) -> None:
 
 @pytest.mark.first
 def test_check_run_shows_only_the_manual_edits_and_a_real_run_repairs_them(small_city: DeployedCity) -> None:
-    """One file has passwords, and somebody pasted one into the other."""
+    """One file has passwords, and one of them is pasted into the other file."""
     ansible, proxy, database = open_ansible(small_city), "entrance-away-1", "records-south-1"
     edits = {proxy: "/etc/powerdns/pdns.conf", database: "/etc/patroni/patroni.yml"}
     wait_for_first_backups(small_city)

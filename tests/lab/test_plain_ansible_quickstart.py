@@ -91,7 +91,8 @@ def test_interrupted_drill_heals_its_fault_before_ansible_ends(city: DeployedCit
         )
         assert drill.send(signal.SIGINT) != 0
 
-    assert '"healed"' in max(city.home.glob("stacks/*/drills/*/journal.jsonl")).read_text()
+    (journal,) = city.home.glob(f"stacks/*/drills/{scenario.stem}-*/journal.jsonl")
+    assert '"kind":"healed"' in journal.read_text()
     assert re.search("playbook-site-fenced|run-unfinished", ansible.run("site.yml", expect=2).output)
     city.govcloud.run("recover", city.path, "--yes", limit=600)
     assert not ansible.run("site.yml", "--tags", "patroni").changed_hosts
