@@ -35,7 +35,7 @@ def copy(tmp_path, monkeypatch):
 
 
 def list_imports(text):
-    return set(imported(ast.parse(text)))
+    return set(imported(ast.parse(text), with_types=True))
 
 
 def test_change_of_an_imported_module_changes_only_its_programs(copy):
@@ -84,6 +84,14 @@ def test_every_program_that_is_named_by_its_path_exists():
 
     assert "etcd_member.py" in named
     assert named - build_host_package().keys() == set()
+
+
+@pytest.mark.parametrize("name", ["database.patroni_prediction", "mysql.install", "quorum.etcd_member"])
+def test_prediction_loads_without_the_package(name):
+    """A check run sends it, because the host may have an older version. Only MySQL's needs a library."""
+    program = f"{build_standalone_program(name)}assert module.predict_actions and 'playbooks' not in sys.modules"
+
+    subprocess.run([sys.executable, "-I", "-"], input=program, text=True, timeout=60, check=True)
 
 
 def test_standalone_program_runs_without_the_package():
