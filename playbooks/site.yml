@@ -3,7 +3,7 @@
 # imported playbooks can be run alone. See docs/how-to/ansible.md.
 #
 # ansible-playbook runs the plays in this order. `govcloud deploy` runs the tracks of one stage at the same time, each
-# track in this order. A play without a stage runs after all plays above it. It leaves out the stage `plain`.
+# track in this order. A play without a stage runs after all plays above it. The stage `plain` is only for ansible-playbook.
 - name: Inventory
   hosts: localhost
   gather_facts: false

@@ -75,6 +75,16 @@ def test_example_of_the_manual_drills_between_a_teams_own_tasks(city: DeployedCi
     assert "records/" in ansible.run("switchover.yml", "-e", "to=west", "--check").output
 
 
+def test_drill_that_misses_its_objective_fails_the_play(city: DeployedCity, ansible: PlainAnsible) -> None:
+    """The scenario allows no outage, although it cuts the primary off."""
+    ansible.run("switchover.yml", "-e", "to=east")
+    text = city.write_short_scenario("site-network-loss-fast").read_text().replace("outage: tier", "outage: none")
+    (scenario := city.folder / "strict.yaml").write_text(text.replace("site-network-loss-fast", "strict"))
+
+    assert '"verdict": "fail"' in ansible.run("drill.yml", "-e", f"scenario={scenario} site=east", expect=2).output
+    city.wait_until_healthy()
+
+
 @pytest.mark.last
 def test_interrupted_drill_heals_its_fault_before_ansible_ends(city: DeployedCity, ansible: PlainAnsible) -> None:
     """site.yml is refused during the drill, and while its fence remains."""
