@@ -87,6 +87,17 @@ class BuiltCloud:
         server = self.loaded.deployed.servers[DATABASE]
         self.hosts.put([HostConfigRecord(DATABASE, server, "", HostConfigStatus.DONE, "")])
 
+    def answer_ssh(self, script: str) -> None:
+        (ssh := self.folder / "ssh").write_text(f"#!/bin/sh\n{script}\n")
+        ssh.chmod(0o755)
+        self.ansible = replace(
+            self.ansible, environ={**self.ansible.environ, "PATH": f"{self.folder}:{os.environ['PATH']}"}
+        )
+
+    def fence_site(self) -> None:
+        self.configure_database()
+        self.answer_ssh("echo table inet govcloud_fence_west")
+
     def begin_rotation(self) -> None:
         self.configure_database()
         self.vault.write(begin_renewal(self.loaded.registry, self.vault.read(()), {"passwords"}, datetime.now(UTC)))
@@ -107,6 +118,7 @@ REFUSALS = {
     "saved inventory": ("inventory-stale", BuiltCloud.save_inventory_and_edit),
     "data move": ("inventory-stale", lambda _: ("-e", "disk_move=true")),
     "rotation": ("rotation-in-progress", BuiltCloud.begin_rotation),
+    "fence": ("playbook-site-fenced", BuiltCloud.fence_site),
     "lost database": ("playbook-database-unreachable", BuiltCloud.configure_database),
     "check of a new host": ("playbook-check-of-new-host", lambda _: ("--check",)),
     "lock skipped": ("playbook-not-locked", lambda _: ("--skip-tags", "always")),
@@ -180,17 +192,15 @@ def test_only_hosts_that_ran_every_task_are_recorded(cloud: BuiltCloud, options)
         host: (cloud.loaded.registry.by_name[host].address, cloud.loaded.deployed.servers[host]) for host in hosts
     }
     KnownHosts(cloud.home.folder / "known_hosts").store([HostKeys(host, *servers[host], (key(1),)) for host in hosts])
-    (ssh := cloud.folder / "ssh").write_text("#!/bin/sh\ndate +%s; echo 9000000\n")
-    ssh.chmod(0o755)
+    cloud.answer_ssh("date +%s; echo 9000000")
     tasks = [LOCK, {"fail": {}, "when": "'west' in inventory_hostname"}]
     tasks.append(
         {"raw": "true", "when": "'remote' in inventory_hostname", "vars": {"ansible_ssh_executable": "/usr/bin/ssh"}}
     )
     last_play = yaml.safe_load((cloud.ansible.playbooks / "site.yml").read_text())[-1]
     (play := cloud.folder / "plays.json").write_text(json.dumps([{"hosts": "all", "tasks": tasks}, last_play]))
-    ansible = replace(cloud.ansible, environ={**cloud.ansible.environ, "PATH": f"{cloud.folder}:{os.environ['PATH']}"})
 
-    ansible.run(play, "--limit", ",".join(hosts), *options, expect=4)
+    cloud.ansible.run(play, "--limit", ",".join(hosts), *options, expect=4)
 
     is_done = {host: entry.standing is HostConfigStatus.DONE for host, entry in cloud.hosts.read().items()}
     assert is_done == dict(zip(hosts, (not options, False, False), strict=True))
