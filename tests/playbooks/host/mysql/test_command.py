@@ -107,7 +107,10 @@ def test_a_login_needs_tls_and_the_account_s_own_password(mysql: MysqlHost) -> N
 
     assert read_error_number(mysql, SHOP, ssl=None, ssl_disabled=True) in {INSECURE_TRANSPORT, ER.ACCESS_DENIED_ERROR}
     assert read_error_number(mysql, SHOP, user=NEIGHBOUR, database=None) == ER.ACCESS_DENIED_ERROR
-    assert read_error_number(mysql, SHOP, user="root", password="", bind_address="127.0.0.1") == ER.ACCESS_DENIED_ERROR
+    # For an unknown account, the server picks an authentication plugin at random, and 8.4 does not load all of them.
+    plugin_not_loaded = 1524
+    as_root = read_error_number(mysql, SHOP, user="root", password="", bind_address="127.0.0.1")
+    assert as_root in {ER.ACCESS_DENIED_ERROR, plugin_not_loaded}
 
 
 def test_changed_settings_rotate_a_password_and_lock_an_undeclared_account(mysql: MysqlHost) -> None:
