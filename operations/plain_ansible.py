@@ -21,21 +21,20 @@ from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.home import get_state_directory
 from govcloud.parallel import call_parallel
 from govcloud.text import Text, abbreviate_names
-from health.probes.credentials import ProbeCredentials
 from health.probes.host_commands import create_host_runner
 from inventories.ansible import UNSAFE
 from inventories.applications import APPLICATIONS_VARIABLE
 from inventories.credentials import CloudSecrets, list_secret_strings
 from inventories.fences import FENCE_TABLE_PREFIX
 from inventories.fleet import Fleet
-from inventories.loading import LoadedInventory, open_inventory, use_inventory_routes
-from inventories.operator_credentials import issue_operator_credentials, open_vault
+from inventories.loading import LoadedInventory
+from inventories.operator_credentials import open_vault
 from inventories.renewal import renew_expiring
+from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.rollout import raise_if_stopped
 from playbooks.controller.application_data import plan_data_changes
 from playbooks.controller.configure import build_secret_variables, require_bundle
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts, HostConfigRecord, HostConfigStatus
-from playbooks.controller.find_bundle import find_bundle
 from playbooks.controller.leftovers import clear_leftovers
 from playbooks.controller.login import HostAccessBackends, check_logins
 from playbooks.controller.plays import read_plays
@@ -104,11 +103,9 @@ def prepare_playbook_run(path: Path, request: PlaybookRequest, note: Note) -> It
         lock_cloud(home, COMMAND, note, needed=not request.is_check) as (stop, push_state),
         hold_local_drill_lock(get_drills_directory(home), COMMAND),
     ):
-        loaded = open_inventory(path, os.environ, note, find_bundle)
-        entries, vault = (
-            ConfiguredHosts(home.folder / CONFIGURED_HOSTS_FILE).read(),
-            open_vault(loaded, os.environ, note),
-        )
+        cloud = DeployedCloud(path, note)
+        loaded, entries = cloud.inventory, cloud.configured.read()
+        vault = open_vault(loaded, os.environ, note)
         credentials = renew_expiring(loaded.registry, stored := vault.read(entries), datetime.now(UTC))
         variables = build_secret_variables(loaded, credentials) | _SUPPLIED_VARIABLES
         require_bundle(loaded, path)
@@ -120,7 +117,7 @@ def prepare_playbook_run(path: Path, request: PlaybookRequest, note: Note) -> It
             partial(_require_built_topology, path),
             partial(_require_no_rotation, stored, credentials),
             data.require_allowed,
-            partial(_require_no_running_plan, loaded, note),
+            partial(_require_no_running_plan, cloud),
             partial(_require_no_fences, loaded, configured),
         ):
             _refuse_or_warn(require, note, is_check=request.is_check)
@@ -208,13 +205,12 @@ def _require_no_rotation(stored: CloudSecrets | None, credentials: CloudSecrets)
         )
 
 
-def _require_no_running_plan(loaded: LoadedInventory, note: Note) -> None:
+def _require_no_running_plan(cloud: DeployedCloud) -> None:
     """A recovery may run without the state backend's lock. An etcd that is down is ignored, so it can be repaired."""
-    if not (keys := issue_operator_credentials(loaded.home, os.environ, note)):
+    if cloud.credentials is None:
         return
-    use_inventory_routes(loaded)
-    fleet = Fleet.from_variables(loaded.inventory.variables)
-    for etcd in build_etcd_clients(fleet, ProbeCredentials.from_operator_keys(keys)):
+    fleet = Fleet.from_variables(cloud.inventory.inventory.variables)
+    for etcd in build_etcd_clients(fleet, cloud.credentials):
         with suppress(OutsideFailed):
             if etcd.get_key(DRILL_LOCK_KEY):
                 raise GateRefused(
