@@ -6,7 +6,7 @@ from typing import Any
 
 from dr_drills.failover.actions.errors import Refused
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
-from dr_drills.failover.hosts.interfaces import CommandRunner
+from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner
 from dr_drills.failover.observe.keys import read_from_first_member
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
@@ -136,5 +136,5 @@ def _list_site_members(tools: ActionTools, site: str) -> list[Host]:
 
 def _require_ssh(tools: ActionTools) -> CommandRunner:
     if tools.hosts is None:
-        raise OutsideFailed(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")
+        raise OutsideFailed(NO_SSH_TEXT, code="ssh-access-missing")
     return tools.hosts

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Protocol
 
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl
+from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner, PowerControl
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
@@ -132,7 +132,7 @@ def _stop_or_power_off(
     """
     try:
         if tools.hosts is None:
-            raise NoAnswer(Text("no SSH access to the hosts", "无法登录主机"), code="ssh-access-missing")  # noqa: TRY301 - the power state decides then
+            raise NoAnswer(NO_SSH_TEXT, code="ssh-access-missing")  # noqa: TRY301 - the power state decides then
         tools.hosts.run(host.name, stop, STOP_SECONDS)
     except NoAnswer:
         power = tools.power
