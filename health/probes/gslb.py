@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import socket
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 
 import dns.exception
+import dns.inet
 import dns.message
 import dns.query
 import dns.rcode
@@ -55,18 +58,27 @@ def resolve_name(server: str, name: str, seconds: float, tcp_timeout: float = 0.
 
 def _send_query(query: dns.message.Message, server: str, seconds: float) -> dns.message.Message:
     endpoint = resolve_probe_endpoint(server, PORT)
-    # An SSH forward carries only TCP, which needs no retries.
-    send, tries = (dns.query.tcp, 1) if endpoint.forwarded else (dns.query.udp, UDP_ATTEMPTS)
-    for _ in range(tries):
-        try:
-            return send(query, endpoint.host, timeout=seconds / tries, port=endpoint.port)
-        except dns.exception.Timeout:
-            continue
-        except (dns.exception.DNSException, OSError, EOFError) as error:
-            raise NoAnswer(
-                Text(f"no answer from the DNS server: {error}", f"DNS 服务器没有应答：{error}"), code="dns-no-response"
-            ) from error
-    raise NoAnswer(Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答"), code="dns-no-response")
+    try:
+        if endpoint.forwarded:  # an SSH forward carries only TCP, which needs no retries
+            return dns.query.tcp(query, endpoint.host, seconds, endpoint.port)
+        return _send_datagrams(query, endpoint.host, seconds, endpoint.port)
+    except dns.exception.Timeout as error:
+        what = Text(f"no answer within {seconds:g} s", f"{seconds:g} 秒内没有应答")
+        raise NoAnswer(what, code="dns-no-response") from error
+    except (dns.exception.DNSException, OSError, EOFError) as error:
+        what = Text(f"no answer from the DNS server: {error}", f"DNS 服务器没有应答：{error}")
+        raise NoAnswer(what, code="dns-no-response") from error
+
+
+def _send_datagrams(query: dns.message.Message, host: str, seconds: float, port: int) -> dns.message.Message:
+    """Send all attempts from one socket, so that a late answer to an earlier one counts."""
+    with socket.socket(dns.inet.af_for_address(host), socket.SOCK_DGRAM) as sender:
+        sender.settimeout(0)
+        send = partial(dns.query.udp, query, host, seconds / UDP_ATTEMPTS, port, sock=sender)
+        for _ in range(UDP_ATTEMPTS - 1):
+            with suppress(dns.exception.Timeout):
+                return send()
+        return send()
 
 
 def _retry_over_tcp(query: dns.message.Message, server: str, seconds: float, tcp_timeout: float) -> dns.message.Message:

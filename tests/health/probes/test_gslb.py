@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
+import dns.message
 import pytest
 
 from govcloud.parallel import NoAnswer
@@ -44,3 +48,16 @@ def test_resolve_retries_once_after_a_lost_datagram(monkeypatch: pytest.MonkeyPa
     with answering({NAME: ["10.64.0.2"]}, deaf=9) as port, pytest.raises(NoAnswer, match=r"0\.4 s") as caught:
         resolve(monkeypatch, port, 0.4)
     assert caught.value.code == "dns-no-response"
+
+
+@pytest.mark.slow
+def test_answer_that_arrives_after_the_retry_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A busy server would otherwise look dead, and the queries would move to the next server and overload it too."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as server, ThreadPoolExecutor() as pool:
+        server.bind(("127.0.0.1", 0))
+        server.settimeout(30)
+        reading = pool.submit(resolve, monkeypatch, server.getsockname()[1], 3)
+        (first, sender), _retry = server.recvfrom(512), server.recvfrom(512)
+        server.sendto(dns.message.make_response(dns.message.from_wire(first)).to_wire(), sender)
+
+        assert reading.result() == DnsReading((), None)
