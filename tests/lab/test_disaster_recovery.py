@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from dr_drills.workloads.attempts import ClientKind
 from tests.lab.command import CommandResult
 from tests.lab.ransomware import DESTROY, restore_with_approval
 from tests.lab.serve.approvers import create_approvers
@@ -19,6 +20,8 @@ pytestmark = [*LAB, pytest.mark.timeout(1500)]
 
 CITY_HOSTS, DR_HOST = ("records-north-1", "records-south-1"), "records-away-1"
 CITY_SITES = ("--site", "north", "--site", "south")
+WRITERS = (ClientKind.WRITER,)
+"""`recover` runs clients of all kinds itself. A second full set overloads two cores while the city boots."""
 LIST_IDS = "SELECT string_agg(id::text, ',' ORDER BY id) FROM {}"
 
 
@@ -84,7 +87,7 @@ def test_dr_site_takes_over_with_a_second_person_and_fails_back(small_city: Depl
     )
     query(small_city, find_city_primary(small_city), "CREATE TABLE visits AS SELECT 1 AS id")
 
-    with BackgroundClients(small_city, "city-loss") as clients:
+    with BackgroundClients(small_city, "city-loss", WRITERS) as clients:
         small_city.govcloud.run("lab", "power", "off", small_city.path, *CITY_SITES, limit=600)
         operator.wait_for_recovery_plan()
         refused = small_city.govcloud.run("recover", small_city.path, "--yes", "--json", expect=4, limit=600)
@@ -95,7 +98,7 @@ def test_dr_site_takes_over_with_a_second_person_and_fails_back(small_city: Depl
     assert clients.measure_impact().rows > 0
     query(small_city, DR_HOST, "INSERT INTO visits VALUES (2)")
 
-    with BackgroundClients(small_city, "failback") as clients:
+    with BackgroundClients(small_city, "failback", WRITERS) as clients:
         small_city.govcloud.run("lab", "power", "on", small_city.path, *CITY_SITES, limit=600)
         small_city.govcloud.run("lab", "up", small_city.path, limit=600)  # The plan to sign exists only once they run.
         service = operator.recover(0, signed=True)["services"]["records"]

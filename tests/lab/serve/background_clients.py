@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Self
 
 from dr_drills.drills.workload import choose_client_rate
+from dr_drills.workloads.attempts import ClientKind
 from dr_drills.workloads.clients import build_test_clients
 from dr_drills.workloads.markers import MarkerTables
 from dr_drills.workloads.measure import MeasurementInput, compute_measurements
@@ -28,8 +30,8 @@ class ClientImpact:
 class BackgroundClients:
     """Test clients that run for the duration of a `with` block, starting before any fault."""
 
-    def __init__(self, town: DeployedCity, name: str) -> None:
-        self._clients = build_test_clients(town.fleet, town.credentials, name)
+    def __init__(self, town: DeployedCity, name: str, kinds: Collection[ClientKind] = tuple(ClientKind)) -> None:
+        self._clients = [one for one in build_test_clients(town.fleet, town.credentials, name) if one.kind in kinds]
         self._markers = MarkerTables(town.fleet, town.credentials, name)
         self._record = town.folder / f"{name}.attempts"
         self._record.unlink(missing_ok=True)  # The rows of an earlier test are deleted, and would count as lost.
