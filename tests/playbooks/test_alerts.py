@@ -72,14 +72,17 @@ def filling_disk() -> dict[str, Any]:
 @needs_promtool
 def test_each_alert_fires_for_its_fault_only(tmp_path: Path) -> None:
     """Evaluated by Prometheus' own engine."""
-    tests = [case(name, faulty=faulty) for name in CASES for faulty in (False, True)]
-    path = tmp_path / "tests.yml"
-    path.write_text(json.dumps({"rule_files": [str(FILE)], "tests": tests}), encoding="utf-8")
-    ended = subprocess.run(
-        ["promtool", "test", "rules", path], capture_output=True, text=True, timeout=280, check=False
-    )
+    for alert in (one for one in ALERTS if one["alert"] in CASES):
+        # No alert reads another, so each case is spared the evaluation of all the others.
+        (rules := tmp_path / f"{alert['alert']}.rules").write_text(
+            yaml.dump({"groups": [{"name": "one", "rules": [alert]}]})
+        )
+        tests = [case(alert["alert"], faulty=faulty) for faulty in (False, True)]
+        rules.with_suffix(".test").write_text(json.dumps({"rule_files": [str(rules)], "tests": tests}))
+    for argv in (["check", "rules", FILE], ["test", "rules", *tmp_path.glob("*.test")]):
+        ended = subprocess.run(["promtool", *argv], capture_output=True, text=True, timeout=280, check=False)
 
-    assert ended.returncode == 0, ended.stdout + ended.stderr
+        assert ended.returncode == 0, ended.stdout + ended.stderr
 
 
 @pytest.mark.slow
