@@ -36,8 +36,9 @@ def list_cache_servers(registry: HostRegistry, need: ResolvedNeed) -> list[dict[
 
 
 def derive_cache_passwords(cloud: Cloud, service: str, passwords: Mapping[str, str], seed: str) -> dict[str, str]:
-    """Return each cache's password, and that of the account `govcloud`, which Sentinel stores and cannot rotate."""
-    own = hmac.new(seed.encode(), f"redis/{service}".encode(), "sha256").hexdigest()
-    return {need.storage_name: passwords[need.secret_name] for _, need in list_caches(cloud, service)} | {
-        "govcloud": own
+    """Return each cache's password, and under govcloud/CACHE that of its account for Sentinel and replication."""
+    found = {need.storage_name: passwords[need.secret_name] for _, need in list_caches(cloud, service)}
+    return found | {
+        f"govcloud/{name}": hmac.new(seed.encode(), f"redis/{service}/{name}".encode(), "sha256").hexdigest()
+        for name in found
     }

@@ -48,6 +48,7 @@ class Agent:
         )
         self._states: dict[str, tuple[float, dict[str, Any]]] = {}
         self._wrong_since: dict[str, float] = {}
+        self._configured: set[str] = set()
 
     def follow_sentinel(self, member: str) -> None:
         while True:
@@ -91,9 +92,12 @@ class Agent:
         sentinel = self._sentinels[self._settings.address]
         if cache not in self._opinions[self._settings.address][1] and cache not in sentinel.sentinel_masters():
             primary = next((one[cache] for one in opinions if cache in one), self._settings.members[0])
+            self._configured.discard(cache)
             sentinel.sentinel_monitor(cache, primary, self._settings.ports[cache], 2)
-            for option, value in {**SENTINEL_OPTIONS, "auth-pass": self._settings.password}.items():
+        if cache not in self._configured:  # also after a start, because the password may be new or was never set
+            for option, value in {**SENTINEL_OPTIONS, "auth-pass": self._settings.get_password(cache)}.items():
                 sentinel.sentinel_set(cache, option, value)
+            self._configured.add(cache)
 
     def _follow_takeover(self, cache: str, elected: str, *, may_take_over: bool) -> bool:
         """Return whether this host serves a cache alone. It is emptied before and after, as its keys are stale."""

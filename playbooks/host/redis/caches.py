@@ -31,11 +31,14 @@ class Settings:
     members: list[str]
     ports: dict[str, int]
     databases: list[str]
-    password: str = field(repr=False)
+    passwords: dict[str, str] = field(repr=False)
+
+    def get_password(self, cache: str) -> str:
+        return self.passwords[f"{PLATFORM_USER}/{cache}"]
 
     def connect(self, address: str, cache: str = "") -> redis.Redis:
         """Return a client of a cache's server or, without `cache`, of a Sentinel, which trusts the certificate."""
-        login = {"username": PLATFORM_USER, "password": self.password} if cache else {}
+        login = {"username": PLATFORM_USER, "password": self.get_password(cache)} if cache else {}
         return redis.Redis(
             address,
             self.ports[cache] if cache else SENTINEL_PORT,

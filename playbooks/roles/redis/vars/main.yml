@@ -5,7 +5,7 @@ redis_settings:
   members: "{{ redis_members }}"
   ports: "{{ redis_caches | items2dict(key_name='name', value_name='port') }}"
   databases: "{{ redis_databases }}"
-  password: "{{ redis_secrets.govcloud }}"
+  passwords: "{{ redis_secrets | dict2items | selectattr('key', 'match', 'govcloud/') | items2dict }}"
 redis_tls: |
   port 0
   bind {{ govcloud_address }}

@@ -21,7 +21,7 @@ from topology.kinds.redis import CHECK_PORT, SENTINEL_PORT
 
 HOME = "/var/lib/redis"
 SESSIONS, QUEUE = CACHES = "sessions", "queue"
-PASSWORDS = {name: f"secret-of-{name}" for name in (*CACHES, "govcloud")}
+PASSWORDS = {name: f"secret-of-{name}" for cache in CACHES for name in (cache, f"govcloud/{cache}")}
 TIMEOUTS = {"TIMEOUT_S = 0.8": 30}
 """A busy machine must not look like a lost host, which here refuses connections at once."""
 DOWN_AFTER = "down-after-milliseconds"

@@ -50,7 +50,8 @@ def test_a_cache_needs_tls_and_its_own_password(hosts) -> None:
     port = primary.ports[SESSIONS]
     assert primary.run_client(port, *login, "PING") == "PONG"
 
-    for wrong in ((), ("--pass", PASSWORDS[QUEUE]), ("--user", "govcloud", *login)):
+    other_platform = ("--user", "govcloud", "--pass", PASSWORDS[f"govcloud/{QUEUE}"])
+    for wrong in ((), ("--pass", PASSWORDS[QUEUE]), ("--user", "govcloud", *login), other_platform):
         with pytest.raises(CommandRefused, match="NOAUTH"):
             primary.run_client(port, *wrong, "PING")
     with pytest.raises(CommandRefused):
@@ -69,6 +70,20 @@ def test_an_application_can_administer_neither_its_server_nor_sentinel(hosts) ->
         primary.run_client(SENTINEL_PORT, "SENTINEL", "MASTERS")
 
 
+def test_an_application_can_use_every_channel_but_sentinel_s(hosts) -> None:
+    """A message there could redirect another department's cache. Patterns are what Spring Session subscribes to."""
+    primary, hello = wait_for_primary(hosts, SESSIONS), "__sentinel__:hello"
+    dry_run = ("--user", "govcloud", "--pass", PASSWORDS[f"govcloud/{SESSIONS}"], "ACL", "DRYRUN", "default")
+
+    for channel in ("news", "通知", "_", "__s", "__keyevent@0__:expired", "__sentinel_", "x__sentinel__:hello"):
+        assert primary.query(SESSIONS, "PUBLISH", channel, "text") == 0
+    assert primary.run_client(primary.ports[SESSIONS], *dry_run, "PSUBSCRIBE", "spring:session:event:*") == "OK"
+    assert primary.run_client(primary.ports[SESSIONS], *dry_run, "SUBSCRIBE", hello) != "OK"
+    for command in (("PUBLISH", hello, "text"), ("EVAL", "redis.call('PUBLISH', ARGV[1], 'text')", "0", hello)):
+        with pytest.raises(CommandRefused, match="channel"):
+            primary.query(SESSIONS, *command)
+
+
 def test_a_flush_on_every_host_empties_only_that_cache(hosts) -> None:
     """A restore runs it without knowing which host has the primary."""
     for cache in CACHES:
@@ -84,7 +99,7 @@ def test_a_flush_on_every_host_empties_only_that_cache(hosts) -> None:
 
 def test_only_the_active_sites_are_candidates_for_a_failover(hosts) -> None:
     """One failover cannot show that, because Sentinel would choose between equal replicas by their random IDs."""
-    command = ("--user", "govcloud", "--pass", PASSWORDS["govcloud"], "CONFIG", "GET", "replica-priority")
+    command = ("--user", "govcloud", "--pass", PASSWORDS[f"govcloud/{SESSIONS}"], "CONFIG", "GET", "replica-priority")
 
     priorities = [int(one.run_client(one.ports[SESSIONS], *command)[1]) for one in hosts]
 
