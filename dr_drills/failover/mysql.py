@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from dr_drills.failover.actions import fence, servers
+from dr_drills.failover.actions.errors import NeedsOperator
 from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof, StepEvidence, VerifiedWrite
 from dr_drills.failover.observe.loss import DataLossEstimate, combine_estimates
@@ -17,14 +18,15 @@ from dr_drills.failover.observe.progress import RESPONSE_TIMEOUT_S, ProgressSamp
 from dr_drills.failover.step import DONE_TEXT, BoundAction, StepResult, run_step
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer, call_parallel
-from govcloud.text import Text
+from govcloud.polling import poll
+from govcloud.text import Text, make_printable
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.probes.mysql import make_test_write, read_member
 from health.probes.step_sql import list_proxy_logins
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
-from playbooks.host.mysql.group import ONLINE, MemberStatus
+from playbooks.host.mysql.group import ONLINE, MemberStatus, find_handover_obstacle
 from playbooks.host.mysql.gtids import count_gtids, find_epoch
 from topology.planning import group_rules
 from topology.planning.cluster_state import ClusterState
@@ -32,6 +34,7 @@ from topology.planning.steps import PlanContext, PlanStep, StepAction
 
 COMMAND = "/usr/local/sbin/govcloud-mysql"
 COMMAND_TIMEOUT_S, WRITE_TIMEOUT_S = 90.0, 5.0
+HANDOVER_WAIT_S = 30.0
 HELD_TEXT = Text("MySQL is kept out of every group", "MySQL 已被禁止加入任何组")
 VERB_BY_RULE = {
     **dict.fromkeys((group_rules.SWITCH.id, group_rules.SWITCH_TO_DR.id, group_rules.SWITCH_BACK.id), "become-primary"),
@@ -64,12 +67,15 @@ class MysqlDriver:
         return self.observer.observe_unless_fresh()
 
     def check_requirements(self, service: str, steps: Iterable[PlanStep]) -> None:
+        steps = tuple(steps)
         needs_ssh = (
             one.rule.id in VERB_BY_RULE or one.rule.action in {StepAction.FENCE, StepAction.UNFENCE} for one in steps
         )
         if any(needs_ssh) and not (self.hosts and self.fencer):
             what = Text("the plan cannot run: no SSH access to the hosts", "无法执行该方案：无法登录主机")
             raise GateRefused(what, code="action-requirement-missing", where=service)
+        if steps and VERB_BY_RULE.get(steps[0].rule.id) == "become-primary":  # refuse before a run is recorded
+            self._wait_for_handover(next(host for host in self._groups[service] if host.site == steps[0].target))
 
     def run_step(self, service: str, step: PlanStep, context: PlanContext) -> StepResult:
         member = next(host for host in self._groups[service] if host.site == step.target)
@@ -109,9 +115,29 @@ class MysqlDriver:
         elif step.rule.action is StepAction.VERIFY_WRITE:
             evidence = evidence.with_write(self._write(member, context))
         elif verb := VERB_BY_RULE.get(step.rule.id):
+            if verb == "become-primary":
+                self._wait_for_handover(member)
             self._run_command(member, verb)
             evidence = evidence.with_started(step.target)
         self.observer.evidence[member.service] = evidence
+
+    def _wait_for_handover(self, member: Host) -> None:
+        """Raise NeedsOperator unless the primary can soon move to a member without a long pause for all clients."""
+        client, hosts = ProbeClient(self.credentials, RESPONSE_TIMEOUT_S), self._groups[member.service]
+        for attempt, _ in enumerate(poll(HANDOVER_WAIT_S, 2.0)):
+            if (one := find_handover_obstacle(_read_members(client, hosts), member.name)) is None:
+                return
+            table = make_printable(one.locked_table)
+            why = Text(f"the table {table} is being altered or is locked", f"表 {table} 正在变更或已被锁定")
+            if one.name == member.name:
+                why = Text(f"{one.name} is {one.lag_s:.0f} s behind", f"{one.name} 落后 {one.lag_s:.0f} 秒")
+            if not attempt:
+                self.show_progress(Text(f"waiting, because {why.en}", f"等待中：{why.zh}"))
+        what = Text(
+            f"the primary was not moved, because {why.en} and all clients would wait; repeat when that has ended",
+            f"主库未切换：{why.zh}，所有客户端都将等待；请待其结束后重试",
+        )
+        raise NeedsOperator(what, code="mysql-switchover-blocked", where=one.name)
 
     def _run_command(self, member: Host, verb: str) -> None:
         assert self.hosts
@@ -147,10 +173,14 @@ class MysqlDriver:
         return Text(f"{count} diverged transaction(s) are saved in {place}", f"{count} 个分叉事务已保存在 {place}"), {}
 
 
+def _read_members(client: ProbeClient, hosts: Sequence[Host]) -> dict[str, MemberStatus]:
+    statuses = call_parallel({host: partial(read_member, client, host.address) for host in hosts}, RESPONSE_TIMEOUT_S)
+    return {one.name: one for one in statuses.values() if isinstance(one, MemberStatus)}
+
+
 def sample_progress(client: ProbeClient, hosts: Sequence[Host]) -> ProgressSample:
     """Return the progress of the members that are not yet online."""
-    statuses = call_parallel({host: partial(read_member, client, host.address) for host in hosts}, RESPONSE_TIMEOUT_S)
-    return measure_catching_up([one for one in statuses.values() if isinstance(one, MemberStatus)])
+    return measure_catching_up(list(_read_members(client, hosts).values()))
 
 
 def measure_catching_up(members: Sequence[MemberStatus]) -> ProgressSample:

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from govcloud.parallel import Unknown
-from govcloud.text import Text
+from govcloud.text import Text, make_printable
 from health.findings import HealthFinding, Replica, describe_unprobed_replica, failed, probe_failure, unknown, warning
 from health.probes.database import DatabaseLogin
 from health.probes.mysql import make_test_write, read_member
@@ -21,11 +21,21 @@ from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from playbooks.host.mysql.group import ONLINE, MemberStatus
-from playbooks.host.mysql.gtids import subtract_gtids
+from playbooks.host.mysql.gtids import count_gtids, subtract_gtids
 from topology.derived.timings import MAX_LAG_SECONDS
 
 MAX_BACKUP_AGE_S = 3600
 REPLICATION_TIMEOUT_S = 10.0
+OVERUSES = {
+    "prepared-statements": Text("held many prepared statements", "持有大量预处理语句"),
+    "memory": Text("used much of the memory", "大量占用内存"),
+    "temporary-tables": Text("wrote large temporary tables", "写入大量临时表"),
+    "transaction": Text("kept a transaction open", "长时间未结束事务"),
+    "logs": Text("wrote binary logs at a high rate", "高速写入二进制日志"),
+    "xa": Text(
+        "left a prepared XA transaction, which XA RECOVER lists", "遗留了已预备的 XA 事务，可用 XA RECOVER 查看"
+    ),
+}
 
 
 @dataclass(frozen=True)
@@ -98,10 +108,21 @@ def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
     return {view.name: view.has_primary for view in list_group_views(fleet, readings)}
 
 
+def _is_catching_up(one: MemberStatus) -> bool:
+    return one.has_majority and one.primary == one.name and one.transactions != one.executed
+
+
 def _check_primary(view: GroupView) -> Iterator[HealthFinding]:
     if len(view.primaries) > 1:
         names = ", ".join(one.name for one in view.primaries)
         yield failed("", f"more than one primary: {names}", f"主库不止一个：{names}")
+    elif not view.primaries and (elected := next(filter(_is_catching_up, view.members), None)):
+        count = count_gtids(subtract_gtids(elected.transactions, elected.executed))
+        yield failed(
+            elected.name,
+            f"the elected primary serves once it has applied {count} more transaction(s), such as a long ALTER TABLE",
+            f"当选的主库还须应用 {count} 个事务（例如耗时的 ALTER TABLE）才能提供服务",
+        )
     elif view.has_primary is None:
         yield unknown("", Text("none of the responding members serves clients", "已应答的成员均未提供服务"))
     elif not view.has_primary:
@@ -114,9 +135,29 @@ def _check_members(view: GroupView) -> Iterator[HealthFinding]:
             yield probe_failure(host, one)
         elif one.stall:
             yield failed(host, "its volume completes no writes", "其数据卷无法完成写入")
+        elif one.is_volume_full:
+            yield failed(
+                host, "its volume is full; free space or raise volume_gb", "其数据卷已满；请清理或调大 volume_gb"
+            )
         elif one.state != ONLINE or any(primary.members.get(host) != ONLINE for primary in view.primaries):
             why = one.activity or one.state
             yield failed(host, f"the member is not online in the group: {why}", f"该成员未在组内在线：{why}")
+    for one in view.members:
+        if error := make_printable(one.applier_error):
+            yield warning(one.name, f"it failed to apply a transaction: {error}", f"该成员曾无法应用事务：{error}")
+
+
+def _check_tenants(view: GroupView) -> Iterator[HealthFinding]:
+    for one in view.members:
+        for overuse in one.overuses:
+            owner, resource, was_ended = overuse["owner"], overuse["resource"], overuse["action"] == "ended"
+            what = OVERUSES.get(resource, Text(resource, resource))
+            action = Text("; the sessions responsible were ended", "，相关会话已被终止") if was_ended else Text("", "")
+            yield warning(
+                one.name,
+                f"account {owner} {what.en}{action.en}. Tell its department (docs/concepts/mysql.md)",
+                f"账户 {owner} {what.zh}{action.zh}。请通知其所属部门（docs/concepts/mysql.md）",
+            )
 
 
 def _check_lag(view: GroupView) -> Iterator[HealthFinding]:
@@ -182,6 +223,9 @@ RULES = (
     HealthRule("S46", Text("Every MySQL table can be written.", "每张 MySQL 表均可写入。"), _check_tables),
     HealthRule(
         "S47", Text("No saved MySQL transaction awaits review.", "没有待核对的已保存 MySQL 事务。"), _check_saved
+    ),
+    HealthRule(
+        "S50", Text("No MySQL account overuses a shared resource.", "没有 MySQL 账户过度占用共享资源。"), _check_tenants
     ),
 )
 SMOKE_TESTS = (

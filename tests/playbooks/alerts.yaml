@@ -299,6 +299,8 @@ MysqlBackupOld:
   govcloud_mysql_backup_timestamp_seconds{instance="b"}: -9000
 MysqlTableUnwritable:
   govcloud_mysql_unwritable_tables: [0, 1]
+MysqlTenantOveruse:
+  govcloud_mysql_overuse_timestamp_seconds: [0, 1]
 MysqlTransactionsSaved:
   govcloud_mysql_saved_transactions: [0, 3]
   govcloud_diverged_transactions{path="timeline-2",instance="postgresql"}: 100

@@ -21,8 +21,12 @@ PRIVILEGES = (
 )
 READ_ACCOUNTS = """SELECT user, attribute->>'$.govcloud', account_locked = 'Y'
     FROM information_schema.user_attributes JOIN mysql.user USING (user, host) WHERE attribute->>'$.govcloud' <> ''"""
-READ_SIZES = """SELECT SUBSTRING_INDEX(name, '/', 1), SUM(file_size) FROM information_schema.innodb_tablespaces
-    GROUP BY 1"""
+# The copy that an ALTER TABLE is making does not count. A table in the system tablespace has no file of its own.
+READ_SIZES = """SELECT SUBSTRING_INDEX(name, '/', 1), SUM(size) FROM (
+    SELECT name, file_size AS size FROM information_schema.innodb_tablespaces
+    UNION ALL SELECT name, (clustered_index_size + sum_of_other_index_sizes) * @@innodb_page_size
+    FROM information_schema.innodb_tables JOIN mysql.innodb_table_stats ON name = CONCAT(database_name, '/', table_name)
+    WHERE space = 0) AS parts WHERE name NOT LIKE '%/#sql%' GROUP BY 1"""
 READ_UNWRITABLE = """SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
     WHERE table_type = 'BASE TABLE' AND table_schema NOT IN ('mysql', 'sys', 'performance_schema')
     AND (engine <> 'InnoDB' OR (table_schema, table_name) NOT IN

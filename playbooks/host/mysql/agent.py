@@ -18,7 +18,7 @@ from typing import Any
 import pymysql
 
 from playbooks.host.files import hold_lock
-from playbooks.host.mysql import accounts, commit_time, diverged, group, member, records
+from playbooks.host.mysql import accounts, applier, commit_time, diverged, group, member, records, space, tenants
 from playbooks.host.mysql.backup import BACKUP_RECORD
 from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
@@ -26,6 +26,7 @@ from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import (
     CHECK_PORT,
     HOME,
+    STATE,
     STATUS_PORT,
     UNIT,
     Settings,
@@ -47,6 +48,9 @@ HUNG_S = 6.0
 """A member that works notices within 5 s that another has left its group."""
 COPY_RETRY_S = 10.0
 """After a copy has failed, the status gives the reason for this long, and the volume gets a rest."""
+FULL_S = 6.0
+ROUTE_CHECK_S = 5.0
+"""systemd-networkd removes the routing rules of other programs when it restarts."""
 ERRORS = (pymysql.Error, OSError, ToolFailed, subprocess.SubprocessError)
 
 
@@ -66,6 +70,9 @@ class Agent:
         self._refusal = ("", 0.0)
         self._timed = ("", "")
         self._is_blocked: dict[str, bool] = {}
+        self._routed_at = self._had_room_at = time.monotonic()
+        self._watcher = Server(timeout=10)
+        self._tenants = tenants.TenantWatch(self._watcher, settings)
         self.volume = Volume(HOME).create_probe()
 
     @property
@@ -134,9 +141,11 @@ class Agent:
     def run_routing(self) -> float:
         """Keep MySQL from waiting for a host that is outside its group and does not answer."""
         own = self.status
+        if is_due := time.monotonic() - self._routed_at > ROUTE_CHECK_S:
+            self._routed_at = time.monotonic()
         for name, address in self._others.items():
             is_blocked = own.is_in_group and name not in own.members and own.silent_s[name] > group.LINK_CUT_S
-            if is_blocked != self._is_blocked.get(name):
+            if is_blocked != self._is_blocked.get(name) or (is_blocked and is_due):
                 member.set_group_route(address, is_blocked=is_blocked)
                 self._is_blocked[name] = is_blocked
         return QUIET_INTERVAL_S
@@ -150,13 +159,17 @@ class Agent:
         with hold_lock(member.LOCK):
             own = self.status
             if own.state != group.STOPPED:  # the command may have changed things since the last reading
-                own = replace(own, **records.read_records(), **member.read_server(self._actor, self._settings)[0])
+                own = replace(own, **member.read_server(self._actor, self._settings)[0])
+                applier.record_failure(self._actor, own)
+                own = replace(own, **records.read_records())
             missing = own.list_silent()
             is_stranded = len(own.members) == 1 and group.ALONE not in own.permits
             asked = {name: one for name, one in self._others.items() if name not in missing}
             peers = member.ask_agents(asked) if missing or own.state == group.OFFLINE or is_stranded else {}
             if own.state == group.OFFLINE and any(peer.has_majority for peer in peers.values()):
                 records.SAW_GROUP_END.unlink(missing_ok=True)
+            if own.is_primary and any(peer.applier_failures for peer in peers.values()):
+                (STATE / "base-wanted").touch()  # a restore could not replay that transaction either
             decision = group.decide(own, peers, list(self._settings.members))
             if decision.action is Action.COPY and time.monotonic() < self._refusal[1]:
                 decision = Decision(Action.WAIT, self._refusal[0])
@@ -180,7 +193,9 @@ class Agent:
             case Action.COPY:
                 try:
                     member.copy_from(server, self._settings, own, peers[decision.subject])
+                    self._notes["has_copy_failed"] = False
                 except ERRORS as error:
+                    self._notes["has_copy_failed"] = True
                     self._refusal = f"it cannot copy {decision.subject}: {error}", time.monotonic() + COPY_RETRY_S
             case Action.LEAVE:
                 server.run("STOP GROUP_REPLICATION")
@@ -200,8 +215,21 @@ class Agent:
             print(text, flush=True)
         self._notes["activity"] = text
 
+    def run_tenant_watch(self) -> float:
+        """Check the applications' sessions, which only a member that serves has."""
+        is_serving = self.status.is_serving
+        self._notes["locked_table"] = tenants.describe_table_lock(self._watcher) if is_serving else ""
+        if is_serving:
+            self._tenants.check()
+        self._notes["overuses"] = self._tenants.list_recent()
+        return tenants.CHECK_S
+
+    def run_space_check(self) -> float:
+        self._notes["is_volume_full"] = space.is_volume_full(was_full=self.status.is_volume_full)
+        return 1.0
+
     def run_upkeep(self) -> float:
-        """Enforce the size limits, and publish the metrics."""
+        """Enforce the size limits, free space, and publish the metrics."""
         own, sizes = self.status, {}
         try:
             self._notes["saved"] = diverged.list_unreviewed()
@@ -212,6 +240,7 @@ class Agent:
             self._notes |= {"unwritable": unwritable, "copied": int(copied or 0)}
             if own.state == group.ONLINE:
                 commit_time.record_commit_time(own)
+            space.purge_stored_logs(self._keeper, self._settings)
         finally:
             write_metrics(self.status, self._settings, sizes)
         return UPKEEP_INTERVAL_S if own.state == group.ONLINE else 2.0
@@ -223,8 +252,7 @@ class Agent:
         elif time.monotonic() - self._confirmed_at > HUNG_S:
             print("killing the server, which has not noticed that it is no longer in the group", flush=True)
             self._confirmed_at = time.monotonic()
-            with suppress(subprocess.SubprocessError):
-                systemctl("kill", "--signal=KILL", UNIT)
+            _kill_server()
 
     def watch_volume(self) -> None:
         """Kill a server whose volume has stalled. It would stay in the group, and no successor would be elected."""
@@ -232,8 +260,22 @@ class Agent:
         stall, own = self.volume.stall, self._status
         self._notes["stall"] = stall.cause if stall else ""
         if stall and len(own.last_view) == len(self._settings.members) and not own.list_members(group.UNREACHABLE):
-            with suppress(subprocess.SubprocessError):
-                systemctl("kill", "--signal=KILL", UNIT)
+            _kill_server()
+
+    def watch_space(self) -> None:
+        """Kill a replica whose volume is full. It would count as a copy of writes that it cannot store."""
+        own = self._status
+        if not self._notes.get("is_volume_full") or not own.is_in_group or own.is_writable:
+            self._had_room_at = time.monotonic()
+        elif time.monotonic() - self._had_room_at > FULL_S:
+            print("killing the server, whose volume is full", flush=True)
+            self._had_room_at = time.monotonic()
+            _kill_server()
+
+
+def _kill_server() -> None:
+    with suppress(subprocess.SubprocessError):
+        systemctl("kill", "--signal=KILL", UNIT)
 
 
 def _repeat(round_: Callable[[], float]) -> None:
@@ -283,7 +325,8 @@ def main() -> None:
     records.WAS_RUNNING.parent.mkdir(exist_ok=True)
     agent.run_reading()  # a restarted agent must not tell the proxies that its primary is closed
     links = (partial(agent.run_link_check, name) for name in settings.members if name != settings.name)
-    rounds = (agent.run_reading, agent.run_timing, agent.run_action, agent.run_upkeep, agent.run_routing, *links)
+    rounds = [agent.run_reading, agent.run_timing, agent.run_action, agent.run_upkeep, agent.run_routing, *links]
+    rounds += [agent.run_tenant_watch, agent.run_space_check]
     threads = [agent.volume.thread, *(threading.Thread(target=_repeat, args=(one,), daemon=True) for one in rounds)]
     servers = _create_servers(agent, settings.members[settings.name])
     threads += [threading.Thread(target=server.serve_forever, daemon=True) for server in servers]
@@ -294,6 +337,7 @@ def main() -> None:
         notify_watchdog()
         agent.watch_volume()
         agent.watch_group()
+        agent.watch_space()
         time.sleep(SAMPLE_SECONDS)
     raise SystemExit(1)
 

@@ -53,6 +53,13 @@ def _describe_absent(statuses: dict[str, MemberStatus], names: list[str]) -> str
     return "" if any(one.is_serving for one in statuses.values()) else "no member serves clients"
 
 
+def _describe_handover_obstacle(statuses: dict[str, MemberStatus], successor: str) -> str:
+    if (one := group.find_handover_obstacle(statuses, successor)) is None:
+        return ""
+    why = f"{one.name} is {one.lag_s:.0f} s behind" if one.name == successor else f"{one.locked_table} is locked"
+    return f"a switchover would stop all clients, because {why}; repeat when that has ended"
+
+
 def show_status(settings: Settings) -> dict[str, Any]:
     return {name: asdict(status) for name, status in member.ask_agents(settings.members).items()}
 
@@ -74,6 +81,7 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
         if not may_be_primary:
             return False
         successor = next(name for name in settings.members if name != settings.name)
+        _wait_for(settings, lambda found: _describe_handover_obstacle(found, successor))
         with hold_lock(member.LOCK), Server() as server:
             member.hand_over(server, settings.members[successor])
     systemctl("restart", UNIT)
@@ -84,6 +92,8 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
 
 def become_primary(settings: Settings) -> None:
     """Move the primary to this member without losing a write."""
+    if obstacle := _describe_handover_obstacle(member.ask_agents(settings.members), settings.name):
+        raise ToolFailed("group", obstacle)
     with hold_lock(member.LOCK), Server() as server:
         if settings.is_dr:
             write_record(records.PERMITS, [group.AT_DR])

@@ -19,6 +19,7 @@ ALONE, AT_DR = "alone", "dr"
 """The permits that a plan gives a member: to serve without a second member, or to be the primary at the DR site."""
 LINK_CUT_S, LINK_UP_S = 2.0, 1.0
 """A link is cut if a host has not answered for the first time, although another member heard it within the second."""
+MAX_HANDOVER_LAG_S = 5
 
 
 @dataclass(frozen=True)
@@ -38,6 +39,9 @@ class MemberStatus:
         activity: What its agent is doing, or why it waits. `copied` counts the bytes of a running copy.
         saved: The unreviewed files with transactions that the group lacked when this member rejoined it.
         unwritable: The tables to which Group Replication refuses every write.
+        applier_error: Why it could not apply a transaction. That stays for an hour, also if it has recovered.
+        applier_failures: How often that has happened since it was last online or replaced its data.
+        locked_table: A table that a session alters or locks. `overuses` are the tenant watch's recent findings.
     """
 
     name: str
@@ -67,6 +71,12 @@ class MemberStatus:
     saved: list[dict[str, Any]] = field(default_factory=list)
     backup: Mapping[str, Any] = field(default_factory=dict)
     unwritable: list[str] = field(default_factory=list)
+    applier_error: str = ""
+    applier_failures: int = 0
+    has_copy_failed: bool = False
+    is_volume_full: bool = False
+    locked_table: str = ""
+    overuses: list[dict[str, Any]] = field(default_factory=list)
 
     @classmethod
     def from_document(cls, document: Mapping[str, Any]) -> MemberStatus:
@@ -168,6 +178,14 @@ def list_current_permits(own: MemberStatus) -> list[str]:
     return [one for one in own.permits if one != ALONE or len(own.list_members(ONLINE)) < 2]
 
 
+def find_handover_obstacle(members: Peers, successor: str) -> MemberStatus | None:
+    """Return the primary if it has a locked table, or the successor if it lags. A switchover would wait for either."""
+    for one in members.values():
+        if one.lag_s > MAX_HANDOVER_LAG_S if one.name == successor else one.is_serving and one.locked_table:
+            return one
+    return None
+
+
 def decide(own: MemberStatus, peers: Peers, names: list[str]) -> Decision:
     """Return a member's next action. `names` are all members, those at active sites first."""
     if own.state == STOPPED:
@@ -224,8 +242,25 @@ def _decide_joining(own: MemberStatus, peers: Peers, primary: MemberStatus) -> D
         has_moved_on = find_epoch(extra) > find_epoch(primary.group) or primary.applied_at > own.applied_at > 0
         if not (primary.is_serving and has_moved_on):
             return Decision(Action.WAIT, f"it has newer transactions than the primary {primary.name}")
-    needs_copy = extra or subtract_gtids(primary.purged, own.executed)
+    return _decide_catching_up(own, peers, primary)
+
+
+def _decide_catching_up(own: MemberStatus, peers: Peers, primary: MemberStatus) -> Decision:
+    if own.is_volume_full:
+        return Decision(Action.WAIT, "its volume is full")
+    # The first failure may have had a passing cause, and joining again is much quicker than a copy.
+    cannot_apply = own.applier_failures > 1
+    # A copy begins by deleting the data, so two at once would leave only the primary's.
+    if cannot_apply and own.is_dr and any(map(_is_about_to_copy, peers.values())):
+        return Decision(Action.WAIT, "the other replica copies the primary first")
+    has_diverged = subtract_gtids(own.transactions, primary.transactions)
+    needs_copy = cannot_apply or has_diverged or subtract_gtids(primary.purged, own.executed)
     return Decision(Action.COPY if needs_copy else Action.JOIN, primary.name)
+
+
+def _is_about_to_copy(one: MemberStatus) -> bool:
+    is_unable = one.state == STOPPED or one.is_held or one.is_volume_full or one.has_copy_failed
+    return bool(one.applier_failures) and not is_unable
 
 
 def _has_newer_transactions(one: MemberStatus, primary: MemberStatus) -> bool:
@@ -250,8 +285,21 @@ def _decide_restart(own: MemberStatus, peers: Peers, names: list[str]) -> Decisi
     ]
     if not starters and (obstacle := _find_restart_obstacle(present, names)):
         return Decision(Action.WAIT, obstacle)
-    newest = max(starters or present, key=lambda one: one.recency)
+    able = [one for one in present if not any(_can_replace(other, one, present) for other in present)]
+    newest = max(starters or able, key=lambda one: one.recency)
     return Decision(Action.START_GROUP) if newest is own else Decision(Action.WAIT, f"{newest.name} restarts the group")
+
+
+def _can_replace(other: MemberStatus, failed: MemberStatus, present: list[MemberStatus]) -> bool:
+    """Return whether a member restarts the group in place of one that cannot apply what it has received.
+
+    The primary acknowledges only what it has applied. If no member has lost data, what none has applied was therefore
+    never acknowledged. The failed member still saves it.
+    """
+    if not failed.applier_failures or other.applier_failures:
+        return False
+    needed = failed.executed if all(one.is_unbroken for one in present) else failed.transactions
+    return not subtract_gtids(needed, other.executed)
 
 
 def _find_restart_obstacle(present: list[MemberStatus], names: list[str]) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 
 import pymysql
 
+from playbooks.host.mysql import applier
 from playbooks.host.mysql.commit_time import record_commit_time
 from playbooks.host.mysql.diverged import save_transactions
 from playbooks.host.mysql.group import OFFLINE, MemberStatus, Peers
@@ -95,6 +96,7 @@ def join_group(server: Server, primary: MemberStatus) -> None:
 
 
 def _start_replication(server: Server, group: str) -> None:
+    applier.begin_attempt()
     server.run("SET GLOBAL group_replication_group_name = %s", group)
     server.run("START GROUP_REPLICATION USER = %s", RECOVERY_USER)
 
@@ -132,3 +134,4 @@ def copy_from(server: Server, settings: Settings, own: MemberStatus, primary: Me
         if error.args[0] not in {RESTART_FAILED, CONNECTION_LOST}:
             server.run("SET GLOBAL super_read_only = ON")
             raise
+    applier.forget_failures()

@@ -32,6 +32,9 @@ def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, Datab
     yield from (f"govcloud_mysql_{name} {float(value):.0f}\n" for name, value in values.items())
     for one in own.saved:
         yield f"govcloud_diverged_transactions{{path={json.dumps(one['path'])}}} {one['transactions']}\n"
+    for one in own.overuses:
+        labels = ",".join(f'{key}="{one[key]}"' for key in ("owner", "resource", "action"))
+        yield f"govcloud_mysql_overuse_timestamp_seconds{{{labels}}} {one['at']:.0f}\n"
     yield f"govcloud_diverged_space_needed_bytes {measure_needed_space()}\n"
     yield f"govcloud_diverged_space_free_bytes {shutil.disk_usage(HOME).free}\n"
     for index, name in enumerate(("size_bytes", "limit_bytes", "over_limit")):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from playbooks.host.files import replace_text
+from playbooks.host.mysql.applier import read_failure
 from playbooks.host.mysql.group import ONLINE, MemberStatus
 from playbooks.host.mysql.settings import RUNTIME, STATE, read_record, write_record
 
@@ -25,6 +26,7 @@ def read_records() -> dict[str, Any]:
         "was_running": WAS_RUNNING.exists(),
         "saw_group_end": SAW_GROUP_END.exists(),
         "once_executed": once_executed,
+        **read_failure(),
     }
 
 

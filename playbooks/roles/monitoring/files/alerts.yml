@@ -328,6 +328,17 @@ groups:
           action: "Have the department convert the tables that `govcloud status` lists to InnoDB, each with a primary key."
           action_zh: "请所属部门将 `govcloud status` 列出的表改为 InnoDB 并添加主键。"
           runbook_url: docs/reference/alerts.md#mysqltableunwritable
+      - alert: MysqlTenantOveruse
+        # The agent publishes a report for 30 s, and ended sessions for an hour.
+        expr: govcloud_mysql_overuse_timestamp_seconds > 0
+        for: 4m
+        labels: {rule: S50, severity: warning}
+        annotations:
+          summary: "Account {{ $labels.owner }} overuses {{ $labels.resource }} of {{ $labels.instance }}: sessions {{ $labels.action }}"
+          summary_zh: "账户 {{ $labels.owner }} 过度占用 {{ $labels.instance }} 的共享资源：{{ $labels.resource }}（{{ $labels.action }}）"
+          action: "Ask the account's department to correct its workload. See docs/concepts/mysql.md#departments-on-a-shared-service"
+          action_zh: "请该账户所属部门调整其负载。参见 docs/concepts/mysql.md#departments-on-a-shared-service"
+          runbook_url: docs/reference/alerts.md#mysqltenantoveruse
       - alert: MysqlTransactionsSaved
         # Hosts of an earlier release report only the total.
         expr: >-

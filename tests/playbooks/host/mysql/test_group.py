@@ -12,6 +12,7 @@ from playbooks.host.mysql.group import (
     Action,
     MemberStatus,
     decide,
+    find_handover_obstacle,
     is_confirmed,
     is_contradicted,
     list_current_permits,
@@ -186,3 +187,46 @@ def test_a_member_is_contradicted_only_if_nobody_confirms_its_group(north, away,
     own, answers = build_online("south"), {"north": north, "away": away}
     assert is_contradicted(own, answers) is expected
     assert not is_contradicted(replace(own, members={"south": "ONLINE", "north": "UNREACHABLE"}), answers)
+
+
+def build_failed(name, failures=2, received=10, **fields):
+    own = build_offline(name, f"{OLD}:1-{received}", applier_failures=failures, **fields)
+    return replace(own, executed=f"{OLD}:1-7")
+
+
+@pytest.mark.parametrize(
+    ("south", "expected"),
+    [
+        ({"failures": 1}, (Action.JOIN, Action.WAIT)),
+        ({}, (Action.COPY, Action.WAIT)),
+        ({"failures": 0}, (Action.JOIN, Action.COPY)),
+        ({"has_copy_failed": True}, (Action.COPY, Action.COPY)),
+        ({"is_volume_full": True}, (Action.WAIT, Action.COPY)),
+    ],
+)
+def test_replicas_that_cannot_apply_copy_the_primary_one_at_a_time(south, expected) -> None:
+    """Each first tries to join once more. The DR member does not wait for one that cannot copy."""
+    actions = decide_all(build_online("north", view=["north"]), build_failed("south", **south), build_failed("away"))
+
+    assert (actions["south"], actions["away"]) == expected
+
+
+@pytest.mark.parametrize(
+    ("received", "was_running", "starter"), [(10, False, "south"), (11, True, "south"), (11, False, "north")]
+)
+def test_the_former_primary_restarts_a_group_whose_replicas_cannot_apply(received, was_running, starter) -> None:
+    """After a boot it may be a snapshot, so it then must have all that they have received."""
+    failed = (build_failed(name, received=received, **RUNNING) for name in ("north", "away"))
+
+    assert list_starters(build_offline("south", was_running=was_running), *failed) == [starter]
+
+
+@pytest.mark.parametrize(
+    ("name", "fields", "blocks"),
+    [("north", {"locked_table": "a.b"}, True), ("south", {"lag_s": 6}, True), ("away", {"lag_s": 600}, False)],
+)
+def test_a_handover_waits_only_for_the_primary_and_its_successor(name, fields, blocks) -> None:
+    """The successor has to repeat a long ALTER TABLE after the primary has finished it."""
+    members = {one: build_online(one, is_serving=one == "north", **fields if one == name else {}) for one in NAMES}
+
+    assert find_handover_obstacle(members, "south") == (members[name] if blocks else None)

@@ -1,0 +1,98 @@
+"""What a real MySQL member and its agent do about one department's mistakes."""
+
+from __future__ import annotations
+
+import ssl
+from contextlib import closing
+from functools import partial
+
+import pymysql
+import pytest
+
+from playbooks.host.mysql.accounts import READ_SIZES
+from playbooks.host.mysql.tenants import READ_LOGGED, READ_MEMORY, Overuse, judge_amounts
+from tests.dr_drills.pretence import AUTHORITY
+from tests.lab.mysql_accidents import ACCIDENTS, OTHER_ENGINE, TABLE, add_rows
+from tests.playbooks.host.local_hosts import wait_for
+from tests.playbooks.host.mysql.mysql_host import MEMBER, NEIGHBOUR, SHOP, MysqlHost
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+ENGINE_DISABLED = "3161"
+
+
+def connect(mysql: MysqlHost, account: str = SHOP):
+    login = {"user": account, "password": f"secret-of-{account}", "database": account, "autocommit": True}
+    return pymysql.connect(
+        host=mysql.host.address, ssl=ssl.create_default_context(cadata=AUTHORITY.certificate), **login
+    )
+
+
+def read_status(mysql: MysqlHost):
+    return mysql.run_action("status")[MEMBER]
+
+
+def wait_for_overuse(mysql: MysqlHost, *expected: str) -> None:
+    wait_for(
+        lambda: expected in {(one["owner"], one["resource"], one["action"]) for one in read_status(mysql)["overuses"]}
+    )
+
+
+@pytest.mark.parametrize(("limit", "sessions"), [(200, None), (100, []), (99, [2, 3])])
+def test_only_the_largest_user_is_blamed(limit, sessions) -> None:
+    """Another account has the largest single session."""
+    rows = [("a", 1, 40), ("b", 2, 25), ("b", 3, 20), ("b", 4, 15)]
+
+    assert list(judge_amounts("x", rows, limit)) == ([] if sessions is None else [Overuse("b", "x", sessions)])
+
+
+def test_no_table_gets_another_engine(mysql: MysqlHost) -> None:
+    """In a lenient SQL mode, as old install scripts have, it gets InnoDB and accepts rows."""
+    for statements in (OTHER_ENGINE, (f"CREATE {TABLE}", "ALTER TABLE accident ENGINE = MEMORY")):
+        with pytest.raises(pymysql.Error, match=ENGINE_DISABLED):
+            mysql.query(SHOP, *statements)
+
+    mysql.query(NEIGHBOUR, "SET sql_mode = ''", f"CREATE {TABLE} ENGINE = MyISAM", *add_rows(1))
+
+
+@pytest.mark.parametrize("accident", ["prepared-statements", "memory"])
+def test_a_leaking_session_is_ended_and_named(mysql: MysqlHost, accident: str) -> None:
+    """The neighbour's session stays, and so does the offender's harmless one."""
+    with closing(connect(mysql, NEIGHBOUR)) as neighbour, closing(connect(mysql)) as harmless:
+        for session in (neighbour, harmless):
+            session.query("PREPARE kept FROM 'DO 1'")
+        with ACCIDENTS[accident](partial(connect, mysql)):
+            wait_for_overuse(mysql, SHOP, accident, "ended")
+            wait_for(lambda: len(mysql.query(SHOP, "SHOW PROCESSLIST")) == 2)
+            for session in (neighbour, harmless):
+                session.query("EXECUTE kept")
+
+
+def test_a_locked_table_is_named_while_it_is_locked(mysql: MysqlHost) -> None:
+    """An open transaction does not count, because a switchover ends it after five seconds."""
+    with closing(connect(mysql)) as session:
+        for statement in (f"CREATE {TABLE}", "LOCK TABLES accident READ"):
+            session.query(statement)
+        wait_for(lambda: f"{SHOP}.accident" in read_status(mysql)["locked_table"])
+        for statement in ("BEGIN", *add_rows(1)):
+            session.query(statement)
+        wait_for(lambda: not read_status(mysql)["locked_table"])
+
+
+def test_the_system_tablespace_and_the_logs_count_for_their_account(mysql: MysqlHost) -> None:
+    """Neither has a file of the account's own."""
+    before = dict(mysql.query_as_root(READ_LOGGED)).get(SHOP, 0)
+
+    mysql.query(SHOP, f"CREATE {TABLE} TABLESPACE innodb_system", *add_rows(4), "ANALYZE TABLE accident")
+
+    assert dict(mysql.query_as_root(READ_SIZES))[SHOP] >= 4 << 20
+    assert (dict(mysql.query_as_root(READ_LOGGED))[SHOP] - before) >> 20 == 4
+
+
+def test_what_a_session_has_written_does_not_count_as_its_memory(mysql: MysqlHost) -> None:
+    """MySQL's own total does count it, so every pooled connection would one day be ended."""
+    with closing(connect(mysql, NEIGHBOUR)) as session:
+        for statement in (f"CREATE {TABLE}", *add_rows(8), "SET @kept = REPEAT('x', 16 << 20)", "DO 1"):
+            session.query(statement)
+
+        (size,) = (size for user, _, size in mysql.query_as_root(READ_MEMORY) if user == NEIGHBOUR)
+    assert 16 <= size >> 20 < 20
