@@ -17,7 +17,7 @@ from tests.soak.evidence import save_evidence
 from tests.soak.jobs import HeavyJobs
 from tests.soak.load import LoadOptions, run_load
 from tests.soak.mysql_city import MysqlCity
-from tests.soak.schedule import TENANT_ACCIDENT, WEIGHTS
+from tests.soak.schedule import APPLIER_ERROR, WEIGHTS
 
 
 def parse_positive(text: str) -> float:
@@ -81,7 +81,7 @@ def run_command(city: LabCity, options: argparse.Namespace) -> dict[str, Any]:
     started_epoch = time.time()
     with run_load(city, load_options) as load:
         if options.command == "soak":
-            kinds = [kind for kind in options.kind if not (options.mysql and kind == TENANT_ACCIDENT)]
+            kinds = [kind for kind in options.kind if options.mysql or kind != APPLIER_ERROR]
             rounds = (options.seed, options.faults, options.scale, options.first_round, kinds)
             jobs = mysql.MysqlJobs if options.mysql else HeavyJobs
             return soak.run_soak(load, soak.SoakOptions(*rounds, options.recovery_timeout, options.logs), jobs)

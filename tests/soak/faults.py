@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from functools import partial, singledispatch
 
 from govcloud.errors import OutsideFailed
@@ -12,10 +12,12 @@ from inventories.fleet import Host
 from inventories.units import list_units
 from lab import cut
 from lab.injector import FILL_DISK_SCRIPT
+from tests.lab.mysql_accidents import build_applier_error
 from tests.lab.tenant_accidents import ACCIDENTS
 from tests.soak.city import LabCity
 from tests.soak.cluster import Roles
 from tests.soak.schedule import (
+    APPLIER_ERROR,
     NEW_PRIMARY,
     PAUSED_PROCESSES,
     POSTGRES,
@@ -65,6 +67,11 @@ def survey_targets(city: LabCity, roles: Roles) -> FaultTargets:
     ]
     links = {name: line.ends for name, line in cut.load_wiring(city.place).links.items()}
     return FaultTargets(units, disks, city.fleet.sites, links, list(ACCIDENTS))
+
+
+@singledispatch
+def cause_accident(city: LabCity, name: str) -> AbstractContextManager[None]:
+    return ACCIDENTS[name](city.other_tenant.connect)
 
 
 def _list_services(host: Host) -> list[str]:
@@ -144,10 +151,11 @@ class FaultRound:
             undo.append(partial(injector.heal, f"drop-{fault.unit}", "host", name))
             injector.inject(f"drop-{fault.unit}", "host", name)
         elif fault.kind == TENANT_ACCIDENT:
-            assert self._city.other_tenant is not None
             accident = ExitStack()
             undo.append(accident.close)
-            accident.enter_context(ACCIDENTS[fault.unit](self._city.other_tenant.connect))
+            accident.enter_context(cause_accident(self._city, fault.unit))
+        elif fault.kind == APPLIER_ERROR:
+            self._city.run_sql_on(name, build_applier_error())
         elif fault.kind == "host-power":
             self._remove_filler(name)  # nobody can remove it from a host that stays off
             self._city.power_off_host(name)

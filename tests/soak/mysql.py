@@ -6,11 +6,12 @@ import random
 import re
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import replace
 
 from govcloud.errors import OutsideFailed
 from inventories.fleet import Host
+from tests.lab.mysql_accidents import ACCIDENTS
 from tests.soak import checker, cluster, faults, load, scaling
 from tests.soak.city import LabCity
 from tests.soak.cluster import Roles, require, wait_for, wait_for_roles
@@ -133,7 +134,13 @@ def _delete_saved_transactions(city: MysqlCity) -> list[str]:
 @faults.survey_targets.register
 def _survey_targets(city: MysqlCity, roles: Roles) -> FaultTargets:
     paused = dict.fromkeys((PRIMARY, STANDBY), ("govcloud-mysql-agent", "govcloud-mysql"))
-    return replace(faults.survey_targets.dispatch(LabCity)(city, roles), paused=paused, does_supervisor_elect=False)
+    targets = faults.survey_targets.dispatch(LabCity)(city, roles)
+    return replace(targets, accidents=list(ACCIDENTS), paused=paused, does_supervisor_elect=False)
+
+
+@faults.cause_accident.register
+def _cause_accident(city: MysqlCity, name: str) -> AbstractContextManager[None]:
+    return ACCIDENTS[name](lambda: city.other_tenant.connect().connection)
 
 
 @locate_server.register

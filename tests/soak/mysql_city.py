@@ -7,8 +7,8 @@ import subprocess
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Self
 
@@ -20,8 +20,9 @@ from inventories.loading import open_inventory
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint, NotAcknowledged
 from tests.soak.pgbench import RUN_S, Pgbench
+from topology.derived.applications import find_application
 
-APPLICATION = "petitions-archive"
+APPLICATION, OTHER_APPLICATION = "petitions-archive", "sports-halls"
 CLIENT = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/run/mysql/mysql.sock")
 SYSBENCH_ROWS = 20_000
 PROGRESS = re.compile(r"\[ \d+s \].* tps: ([\d.]+)")
@@ -129,6 +130,14 @@ class MysqlCity(LabCity):
             self._build_endpoint(host.name, host.address, 3306, partial(self.run_sql_on, host.name))
             for host in self.database_hosts
         )
+
+    @cached_property
+    def other_tenant(self) -> Endpoint | None:
+        loaded = open_inventory(self.path, self.environ, lambda _: None)
+        if find_application(loaded.registry.cloud, OTHER_APPLICATION) is None:
+            return None
+        login = read_connection_details(loaded, OTHER_APPLICATION)["db"]
+        return replace(self.proxies[0], database=login["name"], user=login["user"], password=login["password"])
 
     def run_sql_on(self, host: str, statement: str, timeout_s: float = 120.0) -> str:
         return self.run_on(host, *CLIENT, "-BNr", "-e", statement, self.database, timeout_s=timeout_s).strip()

@@ -47,3 +47,9 @@ departments:
     applications:
       # The tests use this database directly.
       archive: {template: external, tier: important, needs: {db: {database: content, connections: 40}}}
+  sports:
+    title: {zh: 体育局, en: Sports bureau}
+    quota: {vcpus: 8, ram_gb: 16, disk_gb: 128}
+    applications:
+      # This account causes the accidents.
+      halls: {template: external, tier: important, needs: {db: {database: content}}}

@@ -12,6 +12,8 @@ NEW_PRIMARY = "new primary"
 """The standby, once the first fault of the round has made it the primary."""
 SECOND_FAILURE, TENANT_ACCIDENT, VOLUME_REVERT = "second-failure", "tenant-accident", "volume-revert"
 """Each of these kinds has a round to itself."""
+APPLIER_ERROR = "applier-error"
+"""Both replicas of MySQL fail on a transaction. It has a round to itself too, because it needs an intact primary."""
 STANDBY_LATE = "ahead of the standby"
 """The reverted primary starts before its standby can be promoted."""
 WEIGHTS = {
@@ -36,6 +38,7 @@ WEIGHTS = {
     TENANT_ACCIDENT: 7,
     SECOND_FAILURE: 3,
     VOLUME_REVERT: 4,
+    APPLIER_ERROR: 4,
 }
 NOT_UNDONE = frozenset({"process-kill", "process-stop", "host-power"})
 """The cloud itself or `govcloud recover` has to repair these."""
@@ -106,12 +109,14 @@ def draw_round(
         return _plan_second_failure(*dice.choice(first_faults), dice.choice(SECOND_FAULTS))
     if leading == TENANT_ACCIDENT:
         return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),), dice.choice(sorted(targets.accidents)))]
+    if leading == APPLIER_ERROR:
+        return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),))]
     if leading == VOLUME_REVERT:
         # The cases take turns, so that three rounds of this kind alone cover them all.
         cases = ((PRIMARY, ""), (PRIMARY, STANDBY_LATE if targets.does_supervisor_elect else ""), (STANDBY, ""))
         target, order = cases[number % len(cases)]
         return [PlannedFault(leading, (target,), ((0.0, round(dice.uniform(*STALL_S), 1)),), order)]
-    allowed = [kind for kind in allowed if kind not in {SECOND_FAILURE, TENANT_ACCIDENT, VOLUME_REVERT}]
+    allowed = [kind for kind in allowed if kind not in {SECOND_FAILURE, TENANT_ACCIDENT, VOLUME_REVERT, APPLIER_ERROR}]
     faults, start = [], 0.0
     for kind in (leading, *dice.choices(allowed, [WEIGHTS[kind] for kind in allowed], k=dice.randint(0, 2))):
         names = _draw_targets(dice, kind, targets)
