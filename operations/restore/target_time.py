@@ -3,22 +3,36 @@
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime, timedelta
+import unicodedata
+from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from zoneinfo import ZoneInfo
 
 from govcloud.errors import WrongUsage
 from govcloud.text import Text
 
-RELATIVE_TIME_PATTERN = re.compile(r"(\d+) ?([smhd]) ago")
-NAMED_ZONE_PATTERN = re.compile(r"(.*\d) ([A-Za-z][\w/+-]+)")
-SECONDS_PER_UNIT = {"s": 1, "m": 60, "h": 3600, "d": 86400}
+SECONDS_PER_UNIT = {
+    **dict.fromkeys(("s", "sec", "secs", "second", "seconds", "秒", "秒钟"), 1),
+    **dict.fromkeys(("m", "min", "mins", "minute", "minutes", "分", "分钟"), 60),
+    **dict.fromkeys(("h", "hr", "hrs", "hour", "hours", "小时", "个小时"), 3600),
+    **dict.fromkeys(("d", "day", "days", "天"), 86400),
+    **dict.fromkeys(("w", "week", "weeks", "周"), 7 * 86400),
+}
+AMOUNT_PATTERN = re.compile(r"(\d+) ?([^\W\d]+) ?")
+RELATIVE_TIME_PATTERN = re.compile(r"((?:\d+ ?[^\W\d]+? ?)+?)(?: ago|[之以]?前)", re.IGNORECASE)
+# datetime.fromisoformat is too lenient: it reads 14.35 as a fraction of a second, and 14-05 as an hour and an offset.
+TIME_PATTERNS = (
+    re.compile(r"(\d{4})[-/年](\d\d?)[-/月](\d\d?)(?:日 ?|[ Tt_])(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(.*)"),
+    re.compile(r"(\d{4})(\d\d)(\d\d)[ Tt_](\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)? ?(.*)"),
+    re.compile(r"(\d{4})-(\d\d)-(\d\d)(?:[ T](\d\d))?()()()(?: |(?<=[ T]\d\d)(?=[Z+])|$)(\D.*|)"),
+)
+OFFSET_PATTERN = re.compile(r"(?:UTC|GMT)? ?([+-])(0\d|1[0-4]|\d(?!\d))(?::?([0-5]\d))?", re.IGNORECASE)
 EXAMPLES = "'2026-03-01 14:05:00+08:00', '2026-03-01 14:05 Asia/Shanghai', '10m ago'"
 
 
 def parse_target_time(text: str, now: datetime) -> datetime:
     """Parse --at and return it in UTC. Raises WrongUsage if it is malformed, ambiguous or in the future."""
     try:
-        parsed = _parse_time(text.strip(), now)
+        parsed = _parse_time(" ".join(unicodedata.normalize("NFKC", text).split()), now)
         utc = parsed.astimezone(UTC)
     except (ValueError, KeyError, OverflowError, OSError):
         raise _build_usage_error(
@@ -48,13 +62,24 @@ def format_utc(moment: datetime) -> str:
 
 def _parse_time(text: str, now: datetime) -> datetime:
     if ago := RELATIVE_TIME_PATTERN.fullmatch(text):
-        return now.replace(microsecond=0) - timedelta(seconds=int(ago[1]) * SECONDS_PER_UNIT[ago[2]])
-    if named := NAMED_ZONE_PATTERN.fullmatch(text):
-        local = datetime.fromisoformat(named[1])
-        if local.tzinfo:
-            raise ValueError("two time zones")
-        return local.replace(tzinfo=UTC if named[2] == "UTC" else ZoneInfo(named[2]))
-    return datetime.fromisoformat(text)
+        amounts = AMOUNT_PATTERN.findall(ago[1])  # a capital M could mean months
+        seconds = sum(int(count) * SECONDS_PER_UNIT[unit if unit == "M" else unit.lower()] for count, unit in amounts)
+        return now.replace(microsecond=0) - timedelta(seconds=seconds)
+    if not (found := next(filter(None, (pattern.fullmatch(text) for pattern in TIME_PATTERNS)), None)):
+        raise ValueError("unknown format")
+    *fields, fraction, zone = found.groups("")
+    if not fields[5] and re.search(r"\d-\d\d?$", text) and zone:
+        raise ValueError("in 14:05-10, the last number may be the seconds")
+    year, month, day, hour, minute, second = (int(field or 0) for field in fields)
+    return datetime(year, month, day, hour, minute, second, int(fraction[:6].ljust(6, "0")), _parse_zone(zone))
+
+
+def _parse_zone(text: str) -> tzinfo | None:
+    if offset := OFFSET_PATTERN.fullmatch(text):
+        return timezone(int(f"{offset[1]}1") * timedelta(hours=int(offset[2]), minutes=int(offset[3] or 0)))
+    if text.upper() in {"Z", "UTC", "GMT"}:
+        return UTC
+    return ZoneInfo("Asia/Shanghai" if text == "北京时间" else text) if text else None
 
 
 def _build_usage_error(text: str, what: Text) -> WrongUsage:
