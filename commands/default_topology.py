@@ -10,7 +10,7 @@ from typing import Any
 
 from govcloud.console import Console
 from govcloud.errors import WrongUsage
-from govcloud.text import Text, abbreviate_names
+from govcloud.text import Text, abbreviate_names, make_printable
 
 VARIABLE = "GOVCLOUD_TOPOLOGY"
 
@@ -41,7 +41,7 @@ def starts_with_topology(words: Sequence[str], following: Sequence[Any]) -> bool
 
 def choose_topology(console: Console, default: DefaultTopology) -> Path | list[Path] | None:
     """Return the value of an omitted topology argument, and name it on stderr. Raises WrongUsage."""
-    from commands.topology_search import find_topologies
+    from commands.topology_search import find_folder_evidence, find_topologies
 
     named = os.environ.get(VARIABLE)
     found = [Path(named)] if named else find_topologies(Path()) if os.access(".", os.R_OK) else []
@@ -50,6 +50,12 @@ def choose_topology(console: Console, default: DefaultTopology) -> Path | list[P
             return None
         raise _build_choice_error(found)
     path, origin = found[0].absolute(), Text(VARIABLE, VARIABLE) if named else Text("current folder", "当前目录")
+    if not named and path.is_dir():
+        file = make_printable(str(find_folder_evidence(found[0])))
+        origin = Text(
+            f"the whole current folder, because of {file}; pass a path to use one file",
+            f"因存在 {file}，取整个当前目录；如只用一个文件，请给出其路径",
+        )
     console.note(Text(f"topology: {path} ({origin.en})", f"拓扑：{path}（{origin.zh}）"))
     return found if default is DefaultTopology.AS_LIST else found[0]
 

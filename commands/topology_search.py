@@ -11,6 +11,10 @@ from topology.model import Cloud
 
 _TOP_LEVEL_KEY = re.compile(r"""^\ufeff?\{?["']?(\w+)["']? *:""", re.MULTILINE)
 _PART_KEYS = Cloud.model_fields.keys() - {"title"}  # Scenario files have a title too.
+_COMMON_KEYS = {"services", "images", "management", "rules", "templates", "links"}
+"""The keys that Compose, Kustomize, Spring Boot, Kubernetes and others have too."""
+_OWN_NESTED_KEY = re.compile(r"""\b(?:department|flavor|between|min_disk_gb)["']? *:""")
+_FOREIGN_NESTED_KEY = re.compile(r"\b(?:image|build|ports|environment|volumes|extends|command|restart|endpoints) *:")
 
 
 def find_topologies(folder: Path) -> list[Path]:
@@ -21,19 +25,32 @@ def find_topologies(folder: Path) -> list[Path]:
     files = sorted(file for file in folder.iterdir() if is_topology_file(file.name) and declares_cloud(file))
     if len(files) != 1:
         return files
-    if not ledger_path(folder).exists() and not any(map(_is_part, walk_topology_files(folder))):
+    if not find_folder_evidence(folder):
         return files
     return [*files, folder] if ledger_path(files[0]).exists() else [folder]
 
 
+def find_folder_evidence(folder: Path) -> Path | None:
+    """Return the file that makes a folder one topology: its address ledger, or a part beside the main file."""
+    if (ledger := ledger_path(folder)).exists():
+        return ledger
+    return next(filter(_is_part, walk_topology_files(folder)), None)
+
+
 def declares_cloud(file: Path) -> bool:
-    return "cloud" in _read_keys(file)
+    return "cloud" in _TOP_LEVEL_KEY.findall(_read_text(file))
 
 
 def _is_part(file: Path) -> bool:
-    keys = _read_keys(file)
-    return "cloud" not in keys and bool(keys & _PART_KEYS)
+    """Return whether a file continues a topology. If in doubt it does, because omitting a part would delete things."""
+    text = _read_text(file)
+    keys = set(_TOP_LEVEL_KEY.findall(text))
+    if "cloud" in keys or not (own := keys & _PART_KEYS):
+        return False
+    if own - _COMMON_KEYS or _OWN_NESTED_KEY.search(text):
+        return True
+    return keys <= Cloud.model_fields.keys() and not _FOREIGN_NESTED_KEY.search(text)
 
 
-def _read_keys(file: Path) -> set[str]:
-    return set(_TOP_LEVEL_KEY.findall(read_head(file, MAX_FILE_BYTES).decode(errors="replace")))
+def _read_text(file: Path) -> str:
+    return read_head(file, MAX_FILE_BYTES).decode(errors="replace").replace("\r", "\n")

@@ -119,6 +119,37 @@ def test_folder_topology_is_chosen_whole(run: Run, evidence: str) -> None:
     assert find_topologies(ROOT / "topology/zhejiang") == [ROOT / "topology/zhejiang"]
 
 
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("services:\n  web:\n    image: example/web\n", "city.yaml"),
+        ("spring: {}\nmanagement: {}\n", "city.yaml"),
+        ("apiVersion: v1\nkind: Role\nrules: []\n", "city.yaml"),
+        ("services:\n  db: {kind: etcd, department: a, image: b}\ntypo: 1\n", "."),
+        ("services:\n  db: {kind: etcd}\n", "."),
+        ("management: 10.0.0.0/16\n", "."),
+    ],
+)
+def test_another_tools_file_is_no_part_of_the_topology(run: Run, text: str, expected: str) -> None:
+    """A part with the same key is one, even with errors."""
+    Path("health/other.yml").write_text(text)
+    assert run("heal") == expected
+
+
+def test_topology_with_cr_line_ends_is_found(run: Run) -> None:
+    """YAML allows them."""
+    Path("city.yaml").write_bytes(b"# old\rcloud: city\r")
+    assert run("heal") == "city.yaml"
+
+
+@pytest.mark.usefixtures("run")
+def test_choice_of_the_folder_is_explained(capsys: pytest.CaptureFixture[str]) -> None:
+    """The note names the file that caused it."""
+    Path("health/part.yaml").write_text("departments: {}\n")
+    run_cli(app, ["heal"])
+    assert "because of health/part.yaml" in capsys.readouterr().err
+
+
 @pytest.mark.usefixtures("run")
 @pytest.mark.parametrize("line", ["validate", "app list"])
 def test_chosen_topology_is_named_on_stderr(line: str, capsys: pytest.CaptureFixture[str]) -> None:
