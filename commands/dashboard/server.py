@@ -62,7 +62,11 @@ def create_application(monitor: CloudMonitor, access: DashboardAccess, lang: str
                 "Log in with the token as the password. 请以令牌作为密码登录。", 401, challenge
             )
         else:
-            response = PlainTextResponse("Open this page as localhost. 请通过 localhost 访问本页。", 403)
+            response = PlainTextResponse(
+                "Open this page as localhost. Behind a proxy, start the dashboard with --token-file. "
+                "请通过 localhost 访问本页。若经代理访问，请在启动时加上 --token-file。",
+                403,
+            )
         for name, value in HEADERS.items():
             response.headers.setdefault(name, value)
         return response

@@ -49,6 +49,13 @@ def test_fifty_viewers_cause_no_probe(monitor):
     assert send(monitor, "/", method="POST")[0].status_code == 405
 
 
+def test_a_proxied_request_is_told_to_use_a_token(monitor):
+    """A proxy passes on its own host name."""
+    (response,) = send(monitor, "http://dashboard.example/")
+
+    assert (response.status_code, response.text.count("--token-file")) == (403, 2)
+
+
 def test_only_the_reports_of_known_runs_are_served(monitor):
     """A damaged journal beside them hides nothing."""
     folder = good_run(get_drills_directory(monitor.target.workspace.home) / "one")
