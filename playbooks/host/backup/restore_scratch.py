@@ -35,7 +35,8 @@ RESERVE = 1 << 30
 RESERVE_PERCENT = 6
 """The percentage of the volume that a temporary restored copy leaves free; the object store refuses uploads at 5%."""
 ARRIVAL_SECONDS = 60
-# What pg_dump --create would write, for a database of another name. List settings are stored already quoted.
+# What pg_dump --create would write, for a database of another name. Each item of a list setting is quoted anew,
+# because SET ... FROM CURRENT stores the owner's text as it is.
 DEFINITION = """
 WITH d AS (SELECT *, {staging}::text AS new, coalesce(to_json(p) ->> 'datlocale', to_json(p) ->> 'daticulocale') AS icu
     FROM pg_database p WHERE datname = current_database())
@@ -48,8 +49,11 @@ UNION ALL SELECT 2, format('GRANT %s ON DATABASE %I TO %s %s;', privilege_type, 
     CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) FROM d, aclexplode(coalesce(datacl, acldefault('d', datdba)))
 UNION ALL SELECT 3, format('ALTER ROLE %s IN DATABASE %I SET %I = %s;',
     CASE setrole WHEN 0 THEN 'ALL' ELSE setrole::regrole::text END, new, option_name,
-    CASE WHEN option_name ~ '^(search_path|temp_tablespaces|.*_preload_libraries)$' AND option_value <> '""'
-    THEN option_value ELSE quote_literal(option_value) END)
+    CASE WHEN option_name ~ '^(search_path|temp_tablespaces|.*_preload_libraries)$'
+        AND option_value ~ '[^[:space:],]'
+    THEN (SELECT string_agg(quote_literal(coalesce(replace(item[1], '""', '"'), lower(item[2]))), ', ')
+        FROM regexp_matches(option_value, '"((?:[^"]|"")*)"|([^[:space:],"][^[:space:],]*)', 'g') AS item)
+    ELSE quote_literal(option_value) END)
     FROM d JOIN pg_db_role_setting ON setdatabase = d.oid, pg_options_to_table(setconfig)
 ) AS lines (step, line) ORDER BY step
 """
