@@ -42,7 +42,7 @@ def load_data(
             require_confirmation(console, Text("Load the dump? (yes/no)", "载入该转储文件？（yes/no）"), yes=yes)
 
     with open_application(path, name, "", console.note) as application:
-        if (database := find_dump_target(application, need)) is None:
+        if (database := find_dump_target(application, need, source)) is None:
             return _show_loaded_files(console, load_files(application, need, source), source)
         labels = DUMP_LOADERS[application.cloud.services[str(database.service)].kind].DUMP_FINDINGS
         report = load_dump(application, database, source, approval, partial(review, labels))

@@ -38,8 +38,8 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "app load": CommandHelp(
         Text(
-            "Load existing data into a managed application. Files go into a folder or bucket, a dump into MySQL.",
-            "将现有文件复制到托管应用的文件夹或存储桶，或将转储文件载入 MySQL 数据库。",
+            "Load existing data into a managed application. Files go into a folder or bucket, a dump into a database.",
+            "将现有文件复制到托管应用的文件夹或存储桶，或将转储文件载入数据库。",
         ),
         (
             f"govcloud app load {_HOTLINE} attachments --from old-server/files",

@@ -1,31 +1,36 @@
-"""Loads a dump into an application's database, after trying it in a temporary server."""
+"""Loads a dump into an application's database, after trying it apart from the live data."""
 
 from __future__ import annotations
 
-import gzip
-import zlib
+import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack
+from itertools import chain
 from pathlib import Path
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from operations.restore.approval import require_second_person
-from operations.restore.engines import DUMP_LOADERS
+from operations.restore.dump_files import DumpFile, decode_head, find_size_limit
+from operations.restore.engines import DUMP_LOADERS, DUMP_SIGNATURES
 from operations.restore.report import RestoreReport, record_restore_run
-from operations.restore.service import RestoreService
-from topology.derived.applications import ResolvedNeed, find_application
-
-CHUNK_BYTES = 1 << 20
+from operations.restore.service import RestoreService, build_choice_error
+from topology.derived.applications import ResolvedNeed, find_application, list_applications
 
 
-def find_dump_target(service: RestoreService, key: str) -> ResolvedNeed | None:
-    """Return the application's need of this name if it is a database whose engine loads dumps."""
+def find_dump_target(service: RestoreService, key: str, source: Path) -> ResolvedNeed | None:
+    """Return the application's database of this name, or None if files are to be loaded. Raises WrongUsage."""
     application = find_application(service.cloud, service.name)
-    needs = application.list_needs("database") if application else ()
-    return next(
-        (one for one in needs if one.key == key and service.cloud.services[str(one.service)].kind in DUMP_LOADERS), None
-    )
+    databases = {one.key: one for one in application.list_needs("database")} if application else {}
+    if key in databases or source.is_dir():
+        return databases.get(key)
+    if application is None:
+        raise build_choice_error(
+            "APP", [one.current_name for one in list_applications(service.cloud) if one.list_needs("database")]
+        )
+    if databases and not any(one.key == key for one in application.list_needs("folder", "bucket")):
+        raise build_choice_error("NEED", list(databases))
+    return None
 
 
 def load_dump(
@@ -42,7 +47,7 @@ def load_dump(
     service = application.select_database(str(need.service))
     with record_restore_run(service, "restore") as report, ExitStack() as stack:
         compared, findings = DUMP_LOADERS[service.kind].compare_dump(
-            service, need.storage_name, _read_chunks(source), report, stack
+            service, need.storage_name, _open_dump(service, need, source), report, stack
         )
         report.plan_sha256 = compared.digest
         review(findings, report)
@@ -53,14 +58,23 @@ def load_dump(
     return report
 
 
-def _read_chunks(source: Path) -> Iterator[bytes]:
-    try:
-        with source.open("rb") as file:
-            content = gzip.GzipFile(fileobj=file) if file.peek(2).startswith(b"\x1f\x8b") else file
-            while chunk := content.read(CHUNK_BYTES):
-                yield chunk
-    except (OSError, EOFError, zlib.error) as error:
-        reason = getattr(error, "strerror", None) or str(error)
-        what = Text(f"the dump cannot be read: {reason}", f"无法读取转储文件：{reason}")
-        fix = Text("name a complete .sql or .sql.gz file", "请指定完整的 .sql 或 .sql.gz 文件")
-        raise InputInvalid(what, code="dump-invalid", where=str(source), fix=fix) from error
+def _open_dump(service: RestoreService, need: ResolvedNeed, source: Path) -> Iterator[bytes]:
+    """Return the bytes of a dump, unless it is another engine's. Raises InputInvalid, and so may the iterator."""
+    chunks = DumpFile(source, find_size_limit(service, need.storage_name), service.note).read_chunks()
+    first = next(chunks)
+    before_values = re.split(r"(?i)\bVALUES\b", decode_head(first))[0]
+    signatures = "|".join(f"(?P<{kind}>{pattern})" for kind, pattern in DUMP_SIGNATURES.items())
+    if (found := re.search(signatures, before_values, re.MULTILINE)) and (kind := found.lastgroup) != service.kind:
+        raise InputInvalid(
+            Text(
+                f"this is a {kind} dump, but {need.key} is a {service.kind} database",
+                f"这是 {kind} 的转储文件，而 {need.key} 是 {service.kind} 数据库",
+            ),
+            code="dump-invalid",
+            where=str(source),
+            fix=Text(
+                f"load it into a need whose `database` is a {kind} service",
+                f"请将其载入 `database` 为 {kind} 服务的需求",
+            ),
+        )
+    return chain([first], chunks)

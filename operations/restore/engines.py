@@ -8,7 +8,7 @@ from typing import Protocol
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from operations.restore import mysql, postgresql, rebuild, redis
+from operations.restore import mysql, postgresql, postgresql_dumps, rebuild, redis
 from operations.restore.plan import BaseBackup
 from operations.restore.report import RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
@@ -46,7 +46,7 @@ class DumpLoader(Protocol):
     def compare_dump(
         self, service: RestoreService, database: str, dump: Iterable[bytes], report: RestoreReport, stack: ExitStack
     ) -> tuple[ComparedDatabase, dict[str, list[str]]]:
-        """Try a dump in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
+        """Try a dump apart from the live data. Return the plan, and the objects under each of DUMP_FINDINGS."""
 
 
 class CacheFlusher(Protocol):
@@ -56,7 +56,13 @@ class CacheFlusher(Protocol):
 
 
 RESTORE_ENGINES: Mapping[str, RestoreEngine] = {"mysql": mysql, "postgresql": postgresql}
-DUMP_LOADERS: Mapping[str, DumpLoader] = {"mysql": mysql}
+DUMP_LOADERS: Mapping[str, DumpLoader] = {"mysql": mysql, "postgresql": postgresql_dumps}
+DUMP_SIGNATURES = {
+    "mysql": r"^-- (?:MySQL|MariaDB|phpMyAdmin SQL) [dD]ump|^/\*M?!\d{5}|^ Source Server Type +: (?:MySQL|MariaDB)"
+    r"|^(?i:(?:CREATE|DROP) TABLE [a-z ]*`|\) *ENGINE *=)",
+    "postgresql": r"\APGDMP|^-- PostgreSQL database (?:cluster )?dump|^ Source Server Type +: PostgreSQL",
+}
+"""The lines by which each engine's dumps are recognised."""
 CACHE_FLUSHERS: Mapping[str, CacheFlusher] = {"redis": redis}
 
 # After the loss of all volumes, a database either has a procedure of its own, or names the time for a normal restore.

@@ -55,7 +55,7 @@ def compare_databases(
     (database,) = names or ("",)
     began, primary = time.monotonic(), service.find_primary()
     if primary is None and request.put_back:
-        raise _build_no_primary_error(service)
+        raise build_no_primary_error(service)
     scratch = _open_first_scratch_copy(service, request, _flush_wal(service, primary) if primary else None, stack)
     service.note(Text("comparing with the live data", "正在与现网数据比对"))
     wanted = database, request.table
@@ -121,7 +121,7 @@ def _put_back(
     report: RestoreReport,
 ) -> None:
     if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
-        raise _build_no_primary_error(service)
+        raise build_no_primary_error(service)
     for change, entry in changes:
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
         source = scratch.socket, change.database
@@ -169,7 +169,7 @@ def _build_copy_result(
 def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
     """Checksum the live databases, restore that state from every repository, and record the comparisons."""
     if (primary := service.find_primary()) is None:
-        raise _build_no_primary_error(service)
+        raise build_no_primary_error(service)
     stanza = service.fleet.get_host(primary).backup.stanza
     backups = {host: own for host, own in service.list_backups().items() if stanza in service.stanzas[host]}
     if marks := _checksum_databases(service, primary, report):
@@ -228,7 +228,7 @@ def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str,
     The load runs the database's own functions as a superuser, so it must not happen on the shared repository host.
     """
     if (primary := service.find_primary()) is None:
-        raise _build_no_primary_error(service)
+        raise build_no_primary_error(service)
     service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
     change, source = plan_rehearsal_load(database, restored[database]), (scratch.socket, database)
     request = asdict(change) | _describe_database(service, scratch, database)
@@ -237,7 +237,7 @@ def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str,
     return change.action.removeprefix("rehearse-")
 
 
-def _build_no_primary_error(service: RestoreService) -> OutsideFailed:
+def build_no_primary_error(service: RestoreService) -> OutsideFailed:
     fix = Text(
         f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
         f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",

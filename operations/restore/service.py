@@ -36,7 +36,7 @@ QUERY_TIMEOUT_S = 20.0
 LONG_TASK_TIMEOUT_S = 14 * 86400.0
 """A practically unlimited SSH timeout for long restore tasks. The tools on the hosts exit by themselves on a stall."""
 TOOL_MISSING_PATTERN = re.compile(
-    r"\.py: No such file|exit code 127: .*No such file|KeyError: '(newest|advance|extensions)'"
+    r"\.py: No such file|exit code 127: .*No such file|KeyError: '(newest|advance|extensions|import_dump)'"
 )
 
 
@@ -86,11 +86,7 @@ class RestoreService:
         except OutsideFailed as error:
             if not TOOL_MISSING_PATTERN.search(error.what.en):
                 raise
-            what = Text(
-                "the restore tools are not installed; run `govcloud deploy`",
-                "尚未安装恢复工具：请执行 `govcloud deploy`",
-            )
-            raise OutsideFailed(what, code="restore-tools-missing", where=host) from error
+            raise build_tools_missing_error(host) from error
 
     def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         """Return the ssh command line that runs a program as root over a dedicated connection."""
@@ -176,6 +172,13 @@ def _find_stanzas(hosts: HostRegistry, name: str, repository: str) -> dict[str, 
     if not (chosen := {host: own for host, own in stanzas.items() if host in named}):
         raise build_choice_error("--from", list(stanzas))
     return chosen
+
+
+def build_tools_missing_error(where: str) -> OutsideFailed:
+    what = Text(
+        "the restore tools are not installed; run `govcloud deploy`", "尚未安装恢复工具：请执行 `govcloud deploy`"
+    )
+    return OutsideFailed(what, code="restore-tools-missing", where=where)
 
 
 def build_choice_error(option: str, names: list[str]) -> WrongUsage:

@@ -34,11 +34,11 @@ def transfer_dump(
         assert target.stdin
         try:
             with suppress(BrokenPipeError):  # the loader exited; its error is read below
-                _send_chunk(target.stdin, json.dumps(request).encode())
+                send_chunk(target.stdin, json.dumps(request).encode())
                 for chunk in _read_chunks(source, where, note):
-                    _send_chunk(target.stdin, chunk)
+                    send_chunk(target.stdin, chunk)
                 is_fully_sent = True
-                _send_chunk(target.stdin, b"")
+                send_chunk(target.stdin, b"")
             out, err = target.communicate()
         except KeyboardInterrupt:
             if not is_fully_sent:
@@ -82,7 +82,7 @@ def _read_chunks(source: Popen[bytes], where: str, note: NoteCallback) -> Iterat
         raise _build_unchanged_error(where, err)
 
 
-def _send_chunk(pipe: IO[bytes], chunk: bytes) -> None:
+def send_chunk(pipe: IO[bytes], chunk: bytes) -> None:
     pipe.write(len(chunk).to_bytes(4) + chunk)
     pipe.flush()
 

@@ -220,7 +220,16 @@ def end_sessions(server: Server, database_oid: str, last: int) -> None:
 
 
 def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    """Load the dump into a new database, then swap it with the live database by renaming both in one transaction.
+    """Load the dump into a new database, then swap it with the live database."""
+    try:
+        load_staging(server, request, dump)
+        return swap_staging(server, request)
+    finally:
+        server.ask(DROP_STAGING)
+
+
+def swap_staging(server: Server, request: dict[str, Any]) -> list[str]:
+    """Swap the staging database with the live database by renaming both in one transaction.
 
     With `keeps_leases`, the new database gets the leases and job records that the live one has at the swap.
     """
@@ -228,20 +237,16 @@ def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]
     kept = [build_kept_name(f"{KEPT}_{request['stamp']}", name)] if request["overwrites"] else []
     renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
     script = "".join(f"ALTER DATABASE {old} RENAME TO {new};" for old, new in renames)
-    try:
-        load_staging(server, request, dump)
-        old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
-        freezing = freeze_leases(server, name) if kept and old and request.get("keeps_leases") else nullcontext()
-        with freezing as leases, ThreadPoolExecutor() as pool:
-            if leases:
-                run_in_transaction(server, STAGING, leases.preamble, adapt_header(iter([leases.dump])), "")
-            # The rename holds back new sessions while it waits for the existing ones to end.
-            renaming = pool.submit(server.ask, f"BEGIN; {script} COMMIT;")
-            while kept and old and wait([renaming], 0.2).not_done:
-                end_sessions(server, old, leases.holder if leases else 0)
-            renaming.result()
-    finally:
-        server.ask(DROP_STAGING)
+    old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
+    freezing = freeze_leases(server, name) if kept and old and request.get("keeps_leases") else nullcontext()
+    with freezing as leases, ThreadPoolExecutor() as pool:
+        if leases:
+            run_in_transaction(server, STAGING, leases.preamble, adapt_header(iter([leases.dump])), "")
+        # The rename holds back new sessions while it waits for the existing ones to end.
+        renaming = pool.submit(server.ask, f"BEGIN; {script} COMMIT;")
+        while kept and old and wait([renaming], 0.2).not_done:
+            end_sessions(server, old, leases.holder if leases else 0)
+        renaming.result()
     return kept
 
 
@@ -268,20 +273,30 @@ def abort_transfer(*_: object) -> None:
     raise Failed("the transfer was interrupted")
 
 
-def load(socket: str = LIVE) -> list[str]:
-    """Read a JSON request and a dump from standard input; return the names under which replaced data is kept."""
+def abort_on_signals() -> None:
     for number in (signal.SIGALRM, signal.SIGHUP, signal.SIGTERM):
         signal.signal(number, abort_transfer)
-    server, stream = Server(socket), read_frames(sys.stdin.buffer)
-    request = json.loads(next(stream))
-    free = shutil.disk_usage(server.ask("SHOW data_directory")).free
-    if free < request["room"]:
-        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {request['room'] >> 20} MB")
+
+
+@contextmanager
+def hold_load_lock(socket: str) -> Iterator[None]:
     with Path(socket, "govcloud-restore.lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise Failed("another restore is loading into this cluster") from None
+        yield
+
+
+def load(socket: str = LIVE) -> list[str]:
+    """Read a JSON request and a dump from standard input; return the names under which replaced data is kept."""
+    abort_on_signals()
+    server, stream = Server(socket), read_frames(sys.stdin.buffer)
+    request = json.loads(next(stream))
+    free = shutil.disk_usage(server.ask("SHOW data_directory")).free
+    if free < request["room"]:
+        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {request['room'] >> 20} MB")
+    with hold_load_lock(socket):
         return ACTIONS[request["action"]](server, request, adapt_header(stream))
 
 

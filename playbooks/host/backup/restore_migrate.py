@@ -1,4 +1,7 @@
-"""Dumps a live database for `govcloud migrate`, and blocks or re-allows connections by roles other than superusers."""
+"""Moves databases between servers: imports a dump for `govcloud app load`, and makes one for `govcloud migrate`.
+
+For a migration, it also blocks or re-allows connections by roles other than superusers.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,7 @@ import subprocess
 import sys
 
 from playbooks.host.backup.restore_access import APPLICATION_COMMENT, find_application_owner
+from playbooks.host.backup.restore_import import import_dump
 from playbooks.host.backup.restore_scratch import definition, extensions
 from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server, identifier, literal, run_subcommand
 from playbooks.host.paths import PROGRAMS
@@ -80,4 +84,4 @@ def dump(database: str, snapshot: str) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(run_subcommand(state, close, reopen, drop_rehearsal, hold, dump))
+    sys.exit(run_subcommand(state, close, reopen, drop_rehearsal, hold, dump, import_dump))

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from commands.restore import rebuild_cluster
+from govcloud.errors import WrongUsage
 from govcloud.home import get_state_directory
 from inventories.hosts import build_host_registry
 from operations.restore import application, dumps, mysql, postgresql
@@ -65,10 +66,31 @@ def test_an_application_is_restored_from_both_engines(permits, put_back, flushes
     assert [call.args[1][1:] for call in permits.hosts.run.mock_calls] == [("flush", "land_permits_s")] * flushes
 
 
-def test_a_dump_is_loaded_only_by_an_engine_that_can(permits) -> None:
-    """Any other need is left to the loading of files."""
-    assert dumps.find_dump_target(permits, "pg1") is dumps.find_dump_target(permits, "s") is None
-    dumps.load_dump(permits, dumps.find_dump_target(permits, "my2"), permits.path, None, review := Mock())
+@pytest.mark.parametrize(
+    ("need", "dump"),
+    [
+        ("my1", "PGDMP"),
+        ("my1", "--\n-- PostgreSQL database dump"),
+        ("pg1", "-- MySQL dump"),
+        ("pg1", "drop table `t`;"),
+    ],
+)
+def test_a_dump_of_the_other_engine_is_refused(permits, tmp_path, need, dump) -> None:
+    """No host is asked."""
+    (file := tmp_path / "dump").write_text(dump)
+    report = dumps.load_dump(permits, dumps.find_dump_target(permits, need, file), file, None, print)
+
+    assert f"dump, but {need} is a" in report.errors[0]["en"]
+    assert (report.exit_code, permits.hosts.actions) == (3, [])
+
+
+def test_a_dump_is_loaded_by_the_engine_of_its_need(permits, tmp_path) -> None:
+    """A directory is left to the loading of files. A value is no sign of another engine."""
+    (file := tmp_path / "dump").write_text("INSERT INTO t VALUES ('\n-- PostgreSQL database dump');")
+    assert dumps.find_dump_target(permits, "s", tmp_path) is None
+    with pytest.raises(WrongUsage, match="my2"):
+        dumps.find_dump_target(permits, "typo", file)
+    dumps.load_dump(permits, dumps.find_dump_target(permits, "my2", file), file, None, review := Mock())
 
     assert review.call_args.args[0] == {"key": ["t"]}
     assert permits.hosts.actions == ["inspect-dump my2", "put-back my2", "remove-scratch"]

@@ -1,0 +1,283 @@
+"""Loads a department's pg_dump file into a staging database, and on request swaps that with the application's.
+
+The dump runs before anybody has approved it. Its login is therefore not even a member of the application's role, which
+could drop the live database. The application gets the objects afterwards.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import resource
+import secrets
+import shutil
+import signal
+import sys
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain
+from subprocess import DEVNULL, PIPE, Popen
+from threading import Thread
+from typing import Any
+
+from playbooks.host.backup.import_script import ImportScript, read_head
+from playbooks.host.backup.import_splitter import DumpObstacle
+from playbooks.host.backup.restore_access import build_verifier, find_application_owner
+from playbooks.host.backup.restore_load import (
+    DROP_STAGING,
+    OWNER_SEARCH_PATH,
+    abort_on_signals,
+    hold_load_lock,
+    prepare_staging,
+    read_frames,
+    swap_staging,
+)
+from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill_on_stall
+from playbooks.host.backup.restore_scratch import definition, extensions
+from playbooks.host.backup.restore_tables import LIVE, REFUSE_VIEWS, SESSION, STAGING, Server
+from playbooks.host.paths import PROGRAMS
+
+IMPORTER = "govcloud_importer"
+CONFIRMATION_SECONDS = 3600
+BLOCK_BYTES, PACE_BYTES, PROGRAM_MEMORY = 1 << 20, 32 << 20, 512 << 20
+RESERVE_PERCENT, MAX_RESERVE = 15, 4 << 30
+CLEAN_UP = f"{DROP_STAGING} DROP ROLE IF EXISTS {IMPORTER};"
+CREATE_IMPORTER = f"""
+CREATE ROLE {IMPORTER} LOGIN PASSWORD '{{verifier}}';
+GRANT ALL ON DATABASE {STAGING} TO {IMPORTER}; GRANT ALL ON SCHEMA public TO {IMPORTER};
+SELECT format('GRANT ALL ON %s TO {IMPORTER}', unnest(extconfig)::regclass) FROM pg_extension \\gexec
+SHOW port; SHOW data_directory;
+SELECT json_object_agg(name, extnamespace::regnamespace) FROM pg_available_extension_versions
+LEFT JOIN pg_extension ON extname = name WHERE extname = name OR trusted OR NOT superuser;
+"""
+# One transaction for all tables could fill the lock table that the departments share.
+HAND_OVER = f"""
+SET synchronous_commit = off;
+SELECT format('ALTER TABLE %s OWNER TO %s', c.oid::regclass, datdba::regrole) FROM pg_class c, pg_database
+WHERE relowner = '{IMPORTER}'::regrole AND relkind = 'r' AND relpersistence <> 't' AND datname = '{STAGING}' \\gexec
+REASSIGN OWNED BY {IMPORTER} TO {{owner}}; DROP OWNED BY {IMPORTER}; DROP ROLE {IMPORTER};
+CREATE SCHEMA IF NOT EXISTS govcloud AUTHORIZATION {{owner}};
+"""
+_USER_TABLES = """
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind IN ('r', 'p') AND nspname !~ '^(pg_|information_schema$)'
+"""
+COUNT_ROWS = f"{REFUSE_VIEWS}; SELECT 'SELECT count(*) FROM ONLY ' || c.oid::regclass {_USER_TABLES} \\gexec\n"
+LIST_TABLES = f"""
+SELECT c.oid::regclass::text {_USER_TABLES} AND nspname <> 'govcloud'
+AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')
+UNION SELECT 'pg_largeobject' WHERE EXISTS (SELECT FROM pg_largeobject_metadata) ORDER BY 1
+"""
+# This commit waits for the synchronous standby, so the load cannot queue much WAL ahead of other departments' commits.
+AWAIT_STANDBY = "SELECT pg_logical_emit_message(true, 'govcloud', '')"
+# The swap's commit makes all earlier ones durable.
+OPENING = SESSION.replace("\n", " ") + "SET synchronous_commit = off; SET array_nulls = on;\n"
+# DISCARD fails in a transaction that the dump left open, which would otherwise be rolled back silently.
+CLOSING = b"DISCARD ALL;" + OPENING.encode() + OWNER_SEARCH_PATH + b"ANALYZE;\n"
+
+
+@dataclass(frozen=True)
+class StagingSpace:
+    """The room for the staging database: `limit` bytes, on the volume that has `folder`."""
+
+    server: Server
+    folder: str
+    limit: int
+
+    def check(self) -> None:
+        """Print the database's size as progress. Raises DumpObstacle, or OSError if the controller is gone."""
+        size, disk = int(self.server.ask(f"SELECT pg_database_size('{STAGING}')")), shutil.disk_usage(self.folder)
+        if size > self.limit:
+            raise DumpObstacle("size")
+        if disk.free < min(MAX_RESERVE, disk.total * RESERVE_PERCENT // 100):
+            raise DumpObstacle("space")
+        print(json.dumps({"progress": f"{size >> 20:,} MiB"}), flush=True)
+
+
+def import_dump(socket: str = LIVE) -> dict[str, Any]:
+    """Read a request and a dump in frames, and print the trial's result. Swap if a line with a time stamp follows."""
+    abort_on_signals()
+    os.environ["PATH"] = os.pathsep.join((str(PROGRAMS), *os.get_exec_path()))  # Debian's psql wrapper starts slowly
+    # Python aborts at exit if a thread is still reading sys.stdin itself.
+    server, stream = Server(socket), os.fdopen(os.dup(sys.stdin.fileno()), "rb")
+    request = json.loads(next(frames := read_frames(stream)))
+    database = request["database"]
+    with hold_load_lock(socket):
+        try:
+            server.ask(CLEAN_UP)
+            script = _load_staging(server, database, request["limit"], frames)
+            if script.obstacles:
+                return {
+                    "error": "dump",
+                    "obstacles": [one.args for one in script.obstacles],
+                    "findings": script.findings,
+                }
+            overwrites = _compare_tables(server, database, script)
+            print(json.dumps({"result": script.findings, "overwrites": overwrites}), flush=True)
+            signal.alarm(CONFIRMATION_SECONDS)
+            stamp = stream.readline().decode()
+            signal.alarm(0)
+            if not stamp.endswith("\n"):
+                return {"error": "unchanged", "detail": "the load was not confirmed"}
+            if not overwrites and server.ask(LIST_TABLES, database):
+                return {"error": "unchanged", "detail": f"{database} is no longer empty"}
+            swap = {"database": database, "stamp": stamp.strip(), "overwrites": True, "keeps_leases": True}
+            return {"result": swap_staging(server, swap)}
+        except DumpObstacle as obstacle:
+            return {"error": "dump", "obstacles": [obstacle.args], "findings": {}}
+        finally:
+            with suppress(Failed):  # the next load cleans up first
+                server.ask(CLEAN_UP)
+
+
+def _load_staging(server: Server, database: str, limit: int, dump: Iterator[bytes]) -> ImportScript:
+    if (owner := find_application_owner(server, database)) is None:
+        raise Failed(f"the application's database {database} does not exist: run `govcloud deploy`")
+    live = {"definition": definition(server.socket, database), "extensions": extensions(server.socket, database)}
+    with prepare_staging(server, live):
+        password = secrets.token_hex(24)
+        created = server.ask(CREATE_IMPORTER.format(verifier=build_verifier(password)) + COUNT_ROWS, STAGING)
+        port, folder, usable, *initial_rows = created.splitlines()
+        head = read_head(dump)
+        is_archive, dump = head.startswith(b"PGDMP"), chain([head], dump)
+        script = ImportScript(_convert_archive(dump, limit) if is_archive else dump, json.loads(usable))
+        if is_archive:
+            script.note("archive", "pg_restore --create --file=dump.sql FILE")
+        space, pieces = StagingSpace(server, folder, limit), script.adapt()
+        _run_script(space, {"PGPORT": port, "PGPASSWORD": password}, script, pieces)
+        deque(pieces, 0)  # finds the obstacles after the first
+        if script.obstacles:
+            return script
+        space.check()
+        settings = "".join(f"ALTER DATABASE {STAGING} SET {clause};" for clause in script.settings.values())
+        counts = server.ask(HAND_OVER.format(owner=owner[1]) + settings + COUNT_ROWS, STAGING).split()
+    if (rows := sum(map(int, counts)) - sum(map(int, initial_rows))) < script.rows:
+        raise DumpObstacle("rows", 0, f"{rows:,} / {script.rows:,}")
+    script.findings.pop("archive", None)
+    script.note("rows", str(rows))
+    return script
+
+
+def _compare_tables(server: Server, database: str, script: ImportScript) -> bool:
+    """Note the tables that the application would no longer find, and return whether the live database has any."""
+    loaded, live = (set(server.ask(LIST_TABLES, name).splitlines()) for name in (STAGING, database))
+    if not loaded:
+        raise DumpObstacle("empty")
+    for table in sorted(live - loaded):
+        script.note("missing", table)
+    for schema in sorted({table.partition(".")[0].strip('"') for table in loaded} - {database}):
+        if schema in script.findings.get("owner", ()):
+            script.note("schema", schema)
+    return bool(live)
+
+
+def _start_program(argv: list[str], **options: Any) -> tuple[Popen[bytes], Callable[[], bytes]]:
+    """Start a program with limited memory. Return it, and a function that waits for its last error output."""
+    process, lines = Popen(argv, stdin=PIPE, stderr=PIPE, **options), deque[bytes](maxlen=200)
+    resource.prlimit(process.pid, resource.RLIMIT_DATA, (PROGRAM_MEMORY, PROGRAM_MEMORY))
+
+    def collect_errors() -> None:
+        assert process.stderr
+        with process.stderr:
+            lines.extend(iter(partial(process.stderr.readline, 4096), b""))
+
+    (reader := Thread(target=collect_errors, daemon=True)).start()
+
+    def read_errors() -> bytes:
+        reader.join()
+        return b"".join(lines).strip()
+
+    return process, read_errors
+
+
+def _convert_archive(dump: Iterator[bytes], limit: int) -> Iterator[bytes]:
+    """Yield the script of a dump in the custom format. pg_restore connects to no server for that."""
+    process, read_errors = _start_program([str(PROGRAMS / "pg_restore"), "--create", "--file=-"], stdout=PIPE)
+    failures: list[Failed] = []
+
+    def feed() -> None:
+        assert process.stdin
+        try:
+            with suppress(BrokenPipeError), process.stdin:
+                process.stdin.writelines(dump)
+            deque(dump, 0)
+        except Failed as failed:
+            failures.append(failed)
+
+    (feeder := Thread(target=feed, daemon=True)).start()
+    assert process.stdout
+    try:
+        while block := process.stdout.read(BLOCK_BYTES):
+            if (limit := limit - len(block)) < 0:
+                raise DumpObstacle("size")
+            yield block
+        if process.wait() and not failures:
+            errors = read_errors().decode(errors="replace")[-300:]
+            raise DumpObstacle("newer-archive" if "unsupported version" in errors else "archive", 0, errors)
+        feeder.join()
+        if failures:
+            raise failures[0]
+    finally:
+        process.kill()
+
+
+def _run_script(space: StagingSpace, login: Mapping[str, str], script: ImportScript, pieces: Iterator[bytes]) -> None:
+    """Run the pieces of a script up to its first obstacle, to which an error of the server is added."""
+    server, stops, unpaced = space.server, list[Exception](), 0
+    options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
+    psql, read_errors = _start_program(
+        [*server.psql(STAGING), "-h", "127.0.0.1", "-U", IMPORTER, "-w", "-f", "-"],
+        stdout=DEVNULL,
+        env={**os.environ, **login, "PGSSLMODE": "require", "PGOPTIONS": options, "LC_ALL": "C"},
+    )
+
+    def measure() -> object:
+        try:
+            space.check()
+        except (DumpObstacle, OSError) as stop:
+            stops.append(stop)
+            psql.kill()
+        return server.measure_work()
+
+    assert psql.stdin
+    with kill_on_stall(psql, "loading", measure):
+        try:
+            with suppress(BrokenPipeError):
+                # From here on psql refuses every backslash command, because the dump cannot know this key.
+                psql.stdin.write(f"\\restrict {secrets.token_hex(24)}\n{OPENING}".encode())
+                for piece in chain(pieces, [CLOSING]):
+                    if script.obstacles:
+                        return
+                    psql.stdin.write(piece)
+                    if (unpaced := unpaced + len(piece)) > PACE_BYTES:
+                        server.ask(AWAIT_STANDBY)
+                        unpaced = 0
+                psql.stdin.close()
+            psql.wait()
+        finally:
+            psql.kill()
+            with suppress(BrokenPipeError):
+                psql.stdin.close()
+    if stops:
+        raise stops[0]
+    if psql.returncode:
+        script.obstacles.append(_explain_failure(script.decode(read_errors()), script))
+
+
+def _explain_failure(errors: str, script: ImportScript) -> DumpObstacle:
+    """Return the statement that failed, without the details that quote rows. Raises Failed for other causes."""
+    if "invalid command \\restrict" in errors:
+        raise Failed("psql is too old to refuse a dump's backslash commands: install PostgreSQL's security updates")
+    if not (error := re.search(r"(?m)^psql:<stdin>:(\d+): (?:ERROR: +|error: (?=backslash))(.{0,300})", errors)):
+        causes = re.findall(r"(?m)^psql:\S* (.{0,300})", errors)
+        raise Failed("; ".join(causes[-3:]) or "psql was killed or ran out of memory")
+    if error[2].startswith("DISCARD ALL"):
+        return DumpObstacle("truncated")
+    line, statement = script.describe_statement(int(error[1]) - 2)  # two lines precede the dump
+    if row := re.search(r"(?m)^(?:CONTEXT: +)?COPY .*?, line (\d+)(, column [^:\n]*)?", errors):
+        line, statement = line + int(row[1]), statement + (row[2] or "")
+    return DumpObstacle("misencoded" if "byte sequence" in error[2] else "refused", line, f"{statement}: {error[2]}")
