@@ -18,6 +18,7 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFai
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text, make_printable
 from operations.restore.files import read_answer
+from operations.restore.mysql_dumps import FINDINGS, build_refusal
 from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
 from operations.restore.progress import describe_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
@@ -27,19 +28,7 @@ from operations.restore.transfer import start_process
 from topology.derived.applications import list_needs_of_service
 
 SHARES_SCRATCH = True
-DUMP_FINDINGS = {
-    "engine": Text(
-        "converted to InnoDB, because only that engine is replicated", "已转换为 InnoDB，因为只有该引擎会被复制"
-    ),
-    "key": Text("given an invisible primary key, which replication needs", "将添加复制所需的不可见主键"),
-    "definer": Text("definers replaced by the application's account", "定义者已替换为应用的账户"),
-    "charset": Text("kept in a character set other than utf8mb4", "保留 utf8mb4 以外的字符集"),
-    "collation": Text(
-        "MariaDB's collations replaced by MySQL's nearest", "MariaDB 的排序规则已替换为 MySQL 中最接近的"
-    ),
-    "encoding": Text("the file is read in the encoding that it declares", "按文件声明的编码读取"),
-    "event": Text("events not loaded; declare them as the program's jobs", "事件不会载入；请将其声明为程序的定时任务"),
-}
+DUMP_FINDINGS = FINDINGS
 SCRATCH_CLIENT = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/var/lib/mysql/work/scratch/mysql.sock")
 
 
@@ -62,6 +51,8 @@ def run_action(service: RestoreService, host: str, action: str, content: Iterabl
         answer = read_answer(process, partial(describe_progress, host, Text("MySQL", "MySQL")), service.note)
     if failures:
         raise failures[0]
+    if answer.get("error") == "dump":
+        raise build_refusal(service.name, answer["detail"])
     if "error" in answer:
         raise _build_error(service, host, answer["error"], make_printable(answer["detail"]))
     return answer["result"]
@@ -72,13 +63,6 @@ def _build_error(service: RestoreService, host: str, code: str, detail: str) -> 
         what = Text("no backup covers that time", "没有备份覆盖该时刻")
         fix = Text("omit --at to list the restorable times", "去掉 --at 可列出可恢复的时间")
         return InputInvalid(what, code="restore-time-not-covered", where=service.name, fix=fix)
-    if code == "dump":
-        what = Text(f"the dump cannot be loaded: {detail}", f"无法载入转储文件：{detail}")
-        fix = Text(
-            "nothing was changed; use mysqldump --default-character-set=utf8mb4 --result-file=FILE DATABASE",
-            "未做任何修改；请用 mysqldump --default-character-set=utf8mb4 --result-file=文件 数据库 重新导出",
-        )
-        return InputInvalid(what, code="dump-invalid", where=service.name, fix=fix)
     if code == "foreign-key":
         what = Text("a table with foreign keys cannot be restored alone", "带外键的表不能单独恢复")
         fix = Text("omit --table, or copy its rows after --keep", "请去掉 --table，或用 --keep 后自行复制其数据")
@@ -158,7 +142,7 @@ def compare_databases(
 def compare_dump(
     service: RestoreService, database: str, dump: Iterable[bytes], report: RestoreReport, stack: ExitStack
 ) -> tuple[ComparedDatabase, dict[str, list[str]]]:
-    """Try a mysqldump file in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
+    """Try a dump in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
     host = find_primary(service)
     service.note(Text(f"{host}: trying the dump in a temporary server", f"{host}：正在临时实例中试载入"))
     result = run_action(service, host, "inspect-dump", dump, database=database)
