@@ -62,6 +62,12 @@ OBSTACLES = {
             "请在 SET NAMES 中写明文件的实际编码（如 gbk），或将该列改为 utf8mb4",
         ),
     ),
+    "character": (
+        Text("MySQL cannot keep a four-byte character here", "MySQL 无法在此处保留四字节字符"),
+        Text(
+            "remove that character from the comment, default or ENUM label", "请从注释、默认值或 ENUM 选项中删除该字符"
+        ),
+    ),
     "utf16": (
         Text(
             "the file was converted to UTF-16, as by PowerShell's >, which can damage text",

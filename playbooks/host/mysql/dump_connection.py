@@ -40,6 +40,8 @@ class Condition(NamedTuple):
     def kind(self) -> str:
         if self.message.startswith("Incorrect string value"):
             return "encoding"
+        if self.code == INVALID_TEXT and self.message.endswith("from utf8mb4 to utf8mb3"):
+            return "character"
         return next((kind for kind, codes in CODES.items() if self.code in codes), "statement")
 
     def describe(self) -> str:

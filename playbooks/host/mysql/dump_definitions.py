@@ -44,7 +44,9 @@ class ParsedStatement:
         self.tokens = list(islice(read_tokens(text, dialect), limit))
         self._edits: dict[int, bytes] = {}
         self.verb, self.kind, self.qualifier, at = self[0], "", "", 0
-        if self.verb in {"CREATE", "ALTER", "DROP", "TRUNCATE", "RENAME"}:
+        if self.verb == "TRUNCATE":
+            self.kind, at = "TABLE", int(self[1] == "TABLE")
+        elif self.verb in {"CREATE", "ALTER", "DROP", "RENAME"}:
             at = next((at for at in range(30) if self[at] in KINDS and "@" not in {self[at - 1], self[at + 1]}), 0)
             self.kind = self[at].replace("SCHEMA", "DATABASE") if at else ""
         at = next(self.find("ON"), at) + 1 if self.kind == "INDEX" else at + 1
@@ -112,13 +114,26 @@ def rename_database(sql: ParsedStatement, former: Collection[str], database: str
     return is_changed
 
 
-def has_invalid_text(sql: ParsedStatement) -> bool:
-    """Return whether a string is not the UTF-8 that it should be. The server does not check the labels of an ENUM."""
-    strings = (sql.read_bytes(at) for at in sql.find("'", '"') if not sql[at - 1].startswith("_"))
-    return sql.dialect.charset.startswith("utf8") and not all(map(is_utf8, strings))
+def adapt_definition(sql: ParsedStatement, line: int, collation: str, report: DumpReport) -> None:
+    if sql.dialect.charset.startswith("utf8"):
+        _check_strings(sql, line, report)
+    _remove_definer(sql, report)
+    _add_collations(sql, collation, report)
+    if sql.kind == "TABLE":
+        _adapt_storage(sql, report)
+        _adapt_defaults(sql)
 
 
-def remove_definer(sql: ParsedStatement, report: DumpReport) -> None:
+def _check_strings(sql: ParsedStatement, line: int, report: DumpReport) -> None:
+    """The server accepts any bytes as an ENUM's label, and prints a table's four-byte characters as ?."""
+    for text in (sql.read_bytes(at) for at in sql.find("'", '"') if sql[at - 1] != "_BINARY"):
+        if not is_utf8(text):
+            report.add_obstacle("encoding", line, sql.name)
+        elif sql.kind == "TABLE" and max(text) >= 0xF0:
+            report.add_obstacle("character", line, sql.name, text.decode())
+
+
+def _remove_definer(sql: ParsedStatement, report: DumpReport) -> None:
     for at in (at for at in sql.find("DEFINER") if at < sql.name_at and sql[at + 1] == "="):
         end = next((one for one in sql.find("SQL", sql.kind) if one > at + 2), at)
         report.add_finding("definer", "".join(map(sql.read_name, range(at + 2, end))))
@@ -141,7 +156,7 @@ def replace_collations(sql: ParsedStatement, report: DumpReport) -> None:
             report.add_finding("collation", f"{name} -> {nearest}")
 
 
-def add_collations(sql: ParsedStatement, collation: str, report: DumpReport) -> None:
+def _add_collations(sql: ParsedStatement, collation: str, report: DumpReport) -> None:
     """Name the source's default collation wherever a definition says only utf8mb4."""
     for at in sql.find("CHARSET", "SET"):
         value, is_program = sql.find_value(at), sql.kind in PROGRAM_KINDS
@@ -159,6 +174,13 @@ def add_collations(sql: ParsedStatement, collation: str, report: DumpReport) -> 
             report.add_finding("default_collation", collation)
 
 
+def collate_conversions(sql: ParsedStatement, collation: str) -> None:
+    """Name the collation of each CONVERT and CAST. MySQL 5.7 adds them to a view that joins utf8 with utf8mb4."""
+    for at in sql.find("UTF8MB4"):
+        if sql[at - 1] in {"USING", "CHARSET"} and sql[at + 1] == ")" and sql[at + 2] != "COLLATE":
+            sql.surround(at + 1, "", f" COLLATE {collation} ")
+
+
 def adapt_database(sql: ParsedStatement) -> bool:
     """Reduce a statement to one that sets the current database's collation. Return whether it names one."""
     kept = set[int]()
@@ -170,7 +192,7 @@ def adapt_database(sql: ParsedStatement) -> bool:
     return bool(kept)
 
 
-def adapt_storage(sql: ParsedStatement, report: DumpReport) -> None:
+def _adapt_storage(sql: ParsedStatement, report: DumpReport) -> None:
     """Make a table InnoDB, and leave out the options that describe the source's files."""
     query, partitions = (next(sql.find(word), len(sql.tokens)) for word in ("SELECT", "PARTITION"))
     for at in sql.find("ENGINE", "ROW_FORMAT", *STORAGE_OPTIONS):
@@ -188,7 +210,7 @@ def adapt_storage(sql: ParsedStatement, report: DumpReport) -> None:
             sql.remove(range(at - (sql[at] == "DIRECTORY"), value + 1))
 
 
-def adapt_defaults(sql: ParsedStatement) -> None:
+def _adapt_defaults(sql: ParsedStatement) -> None:
     """Add the parentheses that MySQL, unlike MariaDB, needs around a function and around the default of a TEXT."""
     for at in sql.find("DEFAULT"):
         if sql.verb == "CREATE" and sql.tokens[at].depth != 1:

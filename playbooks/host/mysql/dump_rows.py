@@ -9,8 +9,9 @@ from itertools import takewhile
 
 import pymysql
 
-from playbooks.host.mysql.dump_connection import DATA_TRUNCATED, Condition, DumpConnection
+from playbooks.host.mysql.dump_connection import DATA_TRUNCATED, INVALID_TEXT, Condition, DumpConnection
 from playbooks.host.mysql.dump_definitions import ParsedStatement
+from playbooks.host.mysql.dump_source import is_utf8
 from playbooks.host.mysql.dump_statements import Dialect, read_tokens
 
 _PLACE = re.compile(r"column '(.*)' at row (\d+)$")
@@ -31,11 +32,12 @@ class InsertedRows:
         )
         self._start = max((one.end for one in head), default=0)
         sql, columns = ParsedStatement(text[: self._start], dialect), []
-        with suppress(pymysql.ProgrammingError):
+        with suppress(pymysql.DatabaseError):  # the INSERT then has the same error
             columns = connection.query(b"SHOW COLUMNS FROM " + sql.read_bytes(sql.name_at))
         listed = [sql.read_name(at) for at, one in enumerate(sql.tokens) if one.depth and one.word != ","]
         self._names = [name.lower() for name in listed or (one[0] for one in columns if "INVISIBLE" not in one[5])]
         self._enums = {one[0].lower() for one in columns if one[1].startswith("enum(")}
+        self._json = {one[0].lower() for one in columns if one[1] == "json"}
         self._generated = {one[0].lower() for one in columns if " GENERATED" in one[5]}
 
     def _read_values(self) -> Iterator[tuple[tuple[int, str], int, int]]:
@@ -60,6 +62,14 @@ class InsertedRows:
                 text += self._text[position:start] + b"DEFAULT" + b"\n" * self._text.count(b"\n", start, end)
                 position = end
         return bytes(text) + self._text[position:]
+
+    def find_invalid_json(self) -> tuple[Condition, int] | None:
+        """Like find_damage, for JSON that is not UTF-8. The server stores it with the same warning as a BLOB."""
+        if self._json and self._dialect.charset.startswith("utf8"):
+            for (_, column), start, end in self._read_values():
+                if column in self._json and not is_utf8(self._text[start:end]):
+                    return Condition(INVALID_TEXT, column), self._text.count(b"\n", 0, start)
+        return None
 
     def find_damage(self, conditions: Sequence[Condition]) -> tuple[Condition, int] | None:
         """Return the first condition that means a changed value, and the number of lines before that value.

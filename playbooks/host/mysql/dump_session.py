@@ -119,8 +119,11 @@ class DumpSession:
         if conditions and conditions[0].code == GENERATED_VALUE:
             self.report.add_finding("generated", self._table)
             conditions = self._execute(text := InsertedRows(text, dialect, self._connection).omit_generated_values())
+        if not conditions:
+            return
         harmful = [one for one in conditions if not self._is_harmless_for_rows(one)]
-        if harmful and (damage := InsertedRows(text, dialect, self._connection).find_damage(harmful)):
+        rows = InsertedRows(text, dialect, self._connection)
+        if damage := (harmful and rows.find_damage(harmful)) or rows.find_invalid_json():
             self._report_condition(Statement(text, statement.line + damage[1]), self._table, damage[0])
             self._failed.add(self._table.lower())
         elif len(conditions) >= MAX_WARNINGS:
@@ -134,7 +137,7 @@ class DumpSession:
         if condition.code == NO_DEFAULT:
             return "STRICT" not in self._settings.mode
         return condition.kind == "statement" and bool(
-            re.search("deprecated|no longer supported|alias", condition.message)
+            re.search("deprecated|no longer supported|future release", condition.message)
         )
 
     def _run_other(self, statement: Statement, sql: ParsedStatement) -> None:
@@ -162,6 +165,7 @@ class DumpSession:
         if sql.verb == "USE" and not sql.text[: sql.tokens[-1].start].count(b"\n"):
             self._used = "".join(map(sql.read_name, range(1, len(sql.tokens))))
         elif sql.verb in {"LOCK", "UNLOCK"}:
+            self._execute(b"COMMIT")  # as they would
             self._unfinished = "UNLOCK TABLES;" if sql.verb == "LOCK" else ""
         elif sql.kind == "EVENT":
             if sql.verb == "CREATE":
@@ -199,21 +203,18 @@ class DumpSession:
 
     def _run_definition(self, statement: Statement, sql: ParsedStatement) -> None:
         if sql.verb in {"CREATE", "ALTER"}:
-            if definitions.has_invalid_text(sql):
-                self.report.add_obstacle("encoding", statement.line, sql.name)
-            definitions.remove_definer(sql, self.report)
-            definitions.add_collations(sql, self.source.default_collation, self.report)
-            if sql.kind == "TABLE":
-                definitions.adapt_storage(sql, self.report)
-                definitions.adapt_defaults(sql)
+            definitions.adapt_definition(sql, statement.line, self.source.default_collation, self.report)
         if is_new := sql.verb == "CREATE" and sql.kind != "INDEX":
             self.report.lines[sql.name.lower()] = statement.line
         if sql.kind in PROGRAM_KINDS:
             self._apply(self._settings)
         else:
             self._apply_exact_settings()
-        statement = statement._replace(text=sql.render())
-        if (failure := self._find_failure(statement)) is None:
+        failure = self._find_failure(statement := statement._replace(text=sql.render()))
+        if failure and (sql.kind, failure.kind) == ("VIEW", "collation"):  # only then, as it overrides a column's
+            definitions.collate_conversions(sql, self.source.default_collation)
+            failure = self._find_failure(statement := statement._replace(text=sql.render()))
+        if failure is None:
             return
         has_room = sum(len(one[0].text) for one in self._postponed) < MAX_POSTPONED_BYTES
         if sql.kind == "VIEW" and failure.kind == "missing" and has_room:
@@ -238,8 +239,11 @@ class DumpSession:
             self._postponed = list(failures)
 
     def _find_failure(self, statement: Statement) -> Condition | None:
-        conditions = self._execute(statement.text)
-        return next((one for one in conditions if one.is_error or one.kind in {"value", "encoding", "duplicate"}), None)
+        kinds = {"value", "encoding", "duplicate"}
+        # Of a program, only the copy in information_schema loses characters.
+        if ParsedStatement(statement.text, self._reader.dialect, 30).kind not in PROGRAM_KINDS:
+            kinds.add("character")
+        return next((one for one in self._execute(statement.text) if one.is_error or one.kind in kinds), None)
 
     def _report_condition(self, statement: Statement, name: str, condition: Condition) -> None:
         kind, line = condition.kind, statement.line
@@ -250,7 +254,7 @@ class DumpSession:
         if kind == "syntax" and (found := re.search(r" at line (\d+)$", condition.message)):
             line, condition = line + int(found[1]) - 1, condition._replace(message=condition.message[: found.start()])
         if (
-            kind in {"syntax", "statement"}
+            kind in {"syntax", "statement", "character"}
             and self._settings.charset.startswith("utf8")
             and not is_utf8(statement.text)
         ):

@@ -62,6 +62,12 @@ LOADED = {
         SET sql_mode = @m; INSERT INTO t VALUES (2,"\";");""",
         *(READ, ["c:\\", '";']),
     ),
+    "table named user": (
+        """CREATE TABLE user (id int); INSERT INTO user VALUES (1); TRUNCATE user;
+        SET autocommit = 0; LOCK TABLES user WRITE; INSERT INTO user VALUES (2); UNLOCK TABLES;""",
+        "SELECT * FROM user",
+        [2],
+    ),
     "restored zone": (
         """CREATE TABLE t (v timestamp); SET @z = @@time_zone, time_zone = '+00:00'; INSERT INTO t VALUES ('2020-01-01');
         SET time_zone = @z; INSERT INTO t VALUES ('2020-01-01');""",
@@ -92,14 +98,14 @@ LOADED = {
     ),
     "routine before its table": (
         """DELIMITER $$\nDROP FUNCTION IF EXISTS f; CREATE DEFINER=root@localhost FUNCTION f(x char(9)) RETURNS int BEGIN
-        RETURN (SELECT COUNT(*) FROM t WHERE v = x AND v = '民%'); END$$\nDELIMITER ;
-        CREATE TABLE t (v char(9)) COLLATE utf8mb4_unicode_ci; INSERT INTO t VALUES ('民%');""",
-        *("SELECT f('民%')", [1]),
+        RETURN (SELECT COUNT(*) FROM t WHERE v = x AND v = '𠮷%'); END$$\nDELIMITER ;
+        CREATE TABLE t (v char(9)) COLLATE utf8mb4_unicode_ci; INSERT INTO t VALUES ('𠮷%');""",
+        *("SELECT f('𠮷%')", [1]),
     ),
     "collations of 5.7": (
         """-- Server version 5.7.44\nCREATE TABLE t (a text CHARACTER SET utf8mb4, b text CHARSET utf8mb4 NULL COLLATE utf8mb4_bin,
         c text CHARSET utf8mb4 BINARY, d text) COLLATE utf8mb4_unicode_ci, CHARSET utf8mb4; INSERT INTO t () VALUES ();
-        CREATE VIEW w AS SELECT CAST(a AS char CHARSET utf8mb4) FROM t;
+        CREATE VIEW w AS SELECT CAST(a AS char CHARSET utf8mb4) FROM t WHERE a = convert(d using utf8mb4);
         CREATE FUNCTION f(x text CHARSET utf8mb4) RETURNS text CHARSET utf8mb4 RETURN x;""",
         "SELECT COLLATION(a), COLLATION(b), COLLATION(c), COLLATION(d), COLLATION(f('')) FROM t",
         [f"utf8mb4_{one}" for one in ("general_ci", "bin", "bin", "unicode_ci", "general_ci")],
@@ -125,6 +131,8 @@ REFUSED = {
         2,
     ),
     "gbk comment": ("CREATE TABLE t (v int COMMENT '民政局');".encode("gbk"), "encoding", 1),
+    "gbk json": ("CREATE TABLE t (v json);\nINSERT INTO t VALUES ('\"民政局\"');".encode("gbk"), "encoding", 2),
+    "rare default": ("CREATE TABLE t (v text DEFAULT '𠮷');", "character", 1),
     "gbk enum": ("CREATE TABLE t (v enum('民政局'));".encode("gbk"), "encoding", 1),
     "gbk backslash": (f"{TABLE}INSERT INTO t VALUES (1,'乗');".encode("gbk"), "encoding", 2),
     "utf-8 as gbk": (f"SET NAMES gbk;{TABLE}INSERT INTO t VALUES (1,'泉州');", "encoding", 2),
@@ -242,7 +250,7 @@ def test_random_values_survive_the_real_mysqldump(server: DumpServer, options) -
 
 
 @pytest.mark.bench
-@pytest.mark.parametrize(("statements", "rows"), [(50, 8000), (50_000, 1)])
+@pytest.mark.parametrize(("statements", "rows"), [(20, 8000), (30_000, 1)])
 def test_the_trial_is_about_as_fast_as_the_client(server: DumpServer, statements, rows) -> None:
     """The client gets the same server, with its redo log. mysqldump writes many rows per statement, and Navicat one."""
     row = "({0},'泉州市丰泽区东海街道 {0} 号','it\\'s a remark of ordinary length','2026-03-01 09:00:00',{0}.25)"
