@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import base64
+import gzip
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -76,6 +78,41 @@ def test_rows_and_files_come_back_after_ransomware(small_city: DeployedCity, tmp
     restore_with_approval(run, small_city.path, tmp_path, "--application", THIRD_PARTY_APPLICATION, "--at", at)
 
     assert read_state() == before
+    small_city.wait_until_healthy()
+
+
+@pytest.mark.extended
+def test_pg_dump_file_replaces_an_applications_data_only_with_an_approval(
+    small_city: DeployedCity, tmp_path: Path
+) -> None:
+    """PowerDNS reads and writes the loaded database. Half of a plain dump is refused, and a custom one is loaded."""
+
+    def run(command: str, *options: str | Path, expect: int = 0) -> CommandResult:
+        return small_city.govcloud.run(*command.split(), small_city.path, *options, expect=expect, limit=600)
+
+    def run_pdnsutil(*argv: str) -> str:
+        return run("lab shell", f"{THIRD_PARTY_APPLICATION}-south-1", "--", "pdnsutil", *argv).out
+
+    def dump(option: str) -> bytes:
+        script = f"cd / && runuser -u postgres -- pg_dump {option} network_office_zones_db | base64"
+        return base64.b64decode(run("lab shell", find_city_primary(small_city), "--", "sh", "-c", script).out)
+
+    run_pdnsutil("create-zone", "dumped.invalid", "ns.dumped.invalid")
+    before, plain, custom = run_pdnsutil("list-zone", "dumped.invalid"), dump("-cC"), dump("-Fc")
+    run_pdnsutil("delete-zone", "dumped.invalid")
+    load = ("app load", THIRD_PARTY_APPLICATION, "db", "--from", file := tmp_path / "dump", "--yes", "--json")
+
+    file.write_bytes(plain[: len(plain) // 2])
+    run(*load, expect=3)
+    file.write_bytes(gzip.compress(custom))
+    plan = run(*load, expect=4).document["plan_sha256"]
+    assert "dumped.invalid" not in run_pdnsutil("list-all-zones")
+    key = create_approvers(tmp_path, small_city.path, ["li.na"])["li.na"]
+    run("drill approve", "--plan", plan, "--as", "li.na", "--key", key, "--to", tmp_path / "approval")
+    run(*load, "--approval", tmp_path / "approval")
+
+    assert run_pdnsutil("list-zone", "dumped.invalid") == before
+    run_pdnsutil("delete-zone", "dumped.invalid")
     small_city.wait_until_healthy()
 
 
