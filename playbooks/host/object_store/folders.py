@@ -1,4 +1,7 @@
-"""The object store's rules for accounts that are mounted as folders: current reads, and no unnoticed overwrite."""
+"""The object store's rules for accounts that are mounted as folders: current reads, and no unnoticed overwrite.
+
+The buckets of restic's repositories get the current reads too.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ from swift.common.wsgi import make_pre_authed_request
 from playbooks.host.folder_protocol import BUCKET, DIRECTORY_TYPE, VERSION_KEY, WRITER_HEADER, WRITER_KEY
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
 from playbooks.host.object_store.history import NEWEST, RESTORING, History, find_refusal, split_request_path
-from playbooks.host.object_store.replicas import Answer, find_newest, list_merged
+from playbooks.host.object_store.replicas import Answer, find_newest, list_existing, list_merged
 
 VERSION, WRITER = (f"X-Object-Meta-{key}" for key in (VERSION_KEY, WRITER_KEY))
 
@@ -38,26 +41,29 @@ class Folders:
     @wsgify  # type: ignore[untyped-decorator]  # Swift has no type annotations
     def __call__(self, request: Request) -> Any:
         account, container, name = split_request_path(request)
-        if container != BUCKET or account.removeprefix(ACCOUNT_PREFIX) not in read_accounts()["folders"]:
+        accounts, owner = read_accounts(), account.removeprefix(ACCOUNT_PREFIX)
+        if owner not in accounts["folders"] or container != accounts["buckets"].get(owner, BUCKET):
             return self.app
         if find_refusal(request):
             return self.app
         if not name:
-            return self._list(request, account) if request.method == "GET" else self.app
+            return self._list(request, account, container) if request.method == "GET" else self.app
         if request.method in {"GET", "HEAD"}:
             return self._read(request, find_newest(self._proxy, account, container, name))
-        if request.method == "PUT":
+        if request.method == "PUT" and container == BUCKET:
             newest = request.environ[NEWEST] = find_newest(self._proxy, account, container, name)
             if not _check_write(request, newest, name) and not newest.exists:
                 self._create_parent(request, account, name)
         return self.app
 
-    def _list(self, request: Request, account: str) -> Response:
+    def _list(self, request: Request, account: str, container: str) -> Response:
         response = request.get_response(self.app)
         if response.is_success:
             drain_and_close(response)
             query = {key: wsgi_to_str(value) for key, value in request.params.items()}
-            response.body = json.dumps(list_merged(self._proxy, account, BUCKET, query)).encode()
+            # A mount looks up each entry itself, but restic fails on a listed lock or index that it cannot read.
+            list_rows = list_merged if container == BUCKET else list_existing
+            response.body = json.dumps(list_rows(self._proxy, account, container, query)).encode()
         return response
 
     def _read(self, request: Request, newest: Answer) -> Response:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -61,12 +62,30 @@ def list_merged(proxy: Any, account: str, container: str | None, query: Mapping[
 
     A replica that is behind lacks entries, and has some of deleted objects. The result can have the latter too.
     """
+    return merge_pages(_list_pages(proxy, account, container, query), int(query.get("limit") or LISTING_LIMIT))
+
+
+def list_existing(proxy: Any, account: str, container: str, query: Mapping[str, str]) -> list[Row]:
+    """Return a page like `list_merged`, but without deleted objects. It looks up each entry that a replica lacks."""
+    found, limit = list[Row](), int(query.get("limit") or LISTING_LIMIT)
+    while True:  # a short page would tell the client that the listing has ended
+        pages = _list_pages(proxy, account, container, query)
+        rows, votes = merge_pages(pages, limit), Counter(row.get("name") for page in pages for row in page)
+        for row in rows:
+            name = row.get("name")
+            if not name or votes[name] == len(pages) or find_newest(proxy, account, container, name).exists:
+                found.append(row)
+        if len(rows) < limit or len(found) >= limit:
+            return found[:limit]
+        query = {**query, "marker": rows[-1].get("name") or rows[-1]["subdir"]}
+
+
+def _list_pages(proxy: Any, account: str, container: str | None, query: Mapping[str, str]) -> list[list[Row]]:
     ring = proxy.container_ring if container else proxy.account_ring
     partition, nodes = ring.get_nodes(account, container)
     path, text = f"/{account}/{container}" if container else f"/{account}", urlencode({**query, "format": "json"})
     answers = _ask_all(nodes, quorum_size(len(nodes)), partition, "GET", path, text, waits_for_all=True)
-    pages = (json.loads(answer.body or "[]") for answer in answers if answer.exists)
-    return merge_pages(pages, int(query.get("limit") or LISTING_LIMIT))
+    return [json.loads(answer.body or "[]") for answer in answers if answer.exists]
 
 
 def merge_pages(pages: Iterable[list[Row]], limit: int) -> list[Row]:

@@ -147,9 +147,9 @@ class Cluster:
         finally:
             self.start(*sites)
 
-    def add_account(self, *, is_folder: bool = False, history: int = 1 << 30) -> str:
+    def add_account(self, *, is_folder: bool = False, history: int = 1 << 30, bucket: str = "data") -> str:
         name = f"app_{secrets.token_hex(4)}"
-        self.accounts["keys"][name], self.accounts["buckets"][name] = SECRET, "data"
+        self.accounts["keys"][name], self.accounts["buckets"][name] = SECRET, bucket
         self.accounts["folders"] += [name] if is_folder else []
         self.set_history(name, history)
         return name

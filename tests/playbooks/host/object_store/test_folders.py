@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from inventories.settings.object_store import BACKUP_BUCKET
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
 from tests.playbooks.host.object_store.folder_workload import WORKER, Workload, start_host
 
@@ -134,3 +135,20 @@ def test_a_file_from_an_s3_client_opens_in_the_folder(cluster: Cluster, name: st
     cluster.open_s3(name).put("2025/03/scan.pdf", b"%PDF")
 
     assert (mounts[1] / "2025/03/scan.pdf").read_bytes() == b"%PDF"
+
+
+def test_backups_are_listed_exactly_through_a_site_that_missed_writes(cluster: Cluster) -> None:
+    """Pruning deletes the data of a snapshot that is not listed, and a deleted lock that is listed stops backups."""
+    name = cluster.add_account(is_folder=True, history=0, bucket=BACKUP_BUCKET)
+    store = cluster.open_s3(name, 0, BACKUP_BUCKET)
+    for path in ("locks/1", "snapshots/1"):
+        store.put(path, b"old")
+    with cluster.without(2):
+        store.delete("locks/1")
+        store.put("snapshots/2", b"new")
+
+    def list_paths(server: str) -> list[str]:
+        return [one["path"] for one in cluster.open_s3(name, 2, BACKUP_BUCKET, server).list().collect()]
+
+    assert list_paths("site-proxy") == ["locks/1", "snapshots/1"]
+    assert list_paths("proxy") == ["snapshots/1", "snapshots/2"]
