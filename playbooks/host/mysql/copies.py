@@ -14,7 +14,13 @@ from playbooks.host.mysql.group import ONLINE
 from playbooks.host.mysql.member import ask_agents
 from playbooks.host.mysql.server import Server, build_command, feed_client
 from playbooks.host.mysql.settings import SOCKET, Settings, ToolFailed
-from playbooks.host.mysql.tables import DUMP_OPTIONS, list_tables
+from playbooks.host.mysql.tables import list_tables
+
+DUMP_OPTIONS = (
+    "--user=root", "--default-character-set=utf8mb4", "--hex-blob", "--skip-triggers", "--skip-comments",
+    "--skip-lock-tables", "--skip-add-locks", "--no-tablespaces", "--set-gtid-purged=OFF", "--max-allowed-packet=1G",
+    "--complete-insert",
+)  # fmt: skip
 
 
 def describe(settings: Settings, *, restored: bool = False) -> dict[str, Any]:

@@ -5,17 +5,20 @@ from __future__ import annotations
 import shutil
 import sys
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict
 from typing import Any
 
-from playbooks.host.mysql import accounts, backup, scratch, tables
+from playbooks.host.mysql import accounts, backup, rehearsal, scratch, swap, tables
 from playbooks.host.mysql.dumps import load_dump
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.member import ask_agents
 from playbooks.host.mysql.server import Server
-from playbooks.host.mysql.settings import HOME, Database, Settings, ToolFailed
+from playbooks.host.mysql.settings import HOME, Database, Settings, ToolFailed, read_record, write_record
 
 Document = dict[str, Any]
+COMPARED = scratch.FOLDER / "compared.json"
+"""The checksums that the operator was shown. A restore or load that did not finish has none."""
 
 
 def describe_progress(action: str) -> str:
@@ -36,11 +39,15 @@ def _find_database(settings: Settings, name: str) -> Database:
 def back_up(settings: Settings, *, only_first: bool = False) -> bool:
     """Back up if this is the primary, and return whether it did."""
     scratch.expire_scratch()
-    if not (settings.backup and _is_serving(settings)) or (only_first and backup.BACKUP_RECORD.exists()):
+    backup.remove_leftovers()
+    if not _is_serving(settings):
         return False
-    with Server() as server:
-        backup.back_up(server, settings)
-    return True
+    try:
+        if is_due := bool(settings.backup) and not (only_first and backup.read_base_time()):
+            backup.back_up(settings)
+    finally:
+        swap.recover_put_back()
+    return is_due
 
 
 def list_backups(settings: Settings) -> list[Document]:
@@ -55,9 +62,11 @@ def find_lost_history(settings: Settings) -> float | None:
     return max((one.at for one in logs if subtract_gtids(one.until, executed) == one.until), default=None)
 
 
-def _survey(server: Server, names: list[str]) -> Document:
-    present = {name for (name,) in server.run("SHOW DATABASES")}
-    return {name: tables.survey_database(server, name) for name in names if name in present}
+def _compare_servers(live: Server, restored: Server, names: list[str]) -> Document:
+    with ThreadPoolExecutor(1) as pool:
+        present = pool.submit(tables.survey_databases, live, names)
+        write_record(COMPARED, found := tables.survey_databases(restored, names))
+        return {"restored": found, "live": present.result()}
 
 
 def compare(settings: Settings, at: float, databases: list[str], table_to_replace: str = "") -> Document:
@@ -65,55 +74,44 @@ def compare(settings: Settings, at: float, databases: list[str], table_to_replac
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, scratch.remove_on_failure():
         snapshots = backup.Repository(settings).list_snapshots()
         if not any(one.kind == backup.LOGS and one.at >= at for one in snapshots):
-            snapshots = backup.back_up(live, settings)
+            snapshots = backup.store_logs(settings)
         label = scratch.restore_time(settings, snapshots, at)
         for database in databases:
             tables.require_no_foreign_keys(live, restored, database, table_to_replace)
-        return {"backup": label, "restored": _survey(restored, databases), "live": _survey(live, databases)}
-
-
-def rehearse(settings: Settings, databases: list[str]) -> Document:
-    """Checksum the live databases at one transaction, restore exactly that state, and checksum it too."""
-    with Server() as live, Server() as lock, Server(scratch.SCRATCH_SOCKET) as restored:
-        if not backup.BACKUP_RECORD.exists():
-            backup.back_up(live, settings)
-        # Only a global lock ties a snapshot to its GTIDs. It pauses writes, so it waits briefly and is held briefly.
-        lock.run("SET lock_wait_timeout = 2")
-        lock.run("FLUSH TABLES WITH READ LOCK")
-        live.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
-        gtids, at = lock.run("SELECT @@gtid_executed, UNIX_TIMESTAMP(NOW(6))")[0]
-        lock.run("UNLOCK TABLES")
-        before = _survey(live, databases)
-        live.run("COMMIT")
-        try:
-            label = scratch.restore_time(settings, backup.back_up(live, settings), float(at), subtract_gtids(gtids, ""))
-            return {"backup": label, "at": float(at), "restored": _survey(restored, databases), "live": before}
-        finally:
-            scratch.remove_scratch()
+        return {"backup": label, **_compare_servers(live, restored, databases)}
 
 
 def inspect_dump(settings: Settings, database: str) -> Document:
     """Load the dump on standard input into the temporary server, and return its findings and checksums."""
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as loaded, scratch.remove_on_failure():
         findings = load_dump(settings, _find_database(settings, database), _read_input())
-        return {"findings": findings, "restored": _survey(loaded, [database]), "live": _survey(live, [database])}
+        tables.recompute_generated_columns(live, loaded, database)
+        return {"findings": findings, **_compare_servers(live, loaded, [database])}
 
 
 def _read_input() -> Iterator[bytes]:
-    unchecked = 0
-    for line in sys.stdin.buffer:
-        if (unchecked := unchecked + len(line)) > 64 << 20:
-            unchecked = 0
-            backup.require_room(0)
-        yield line
+    while block := sys.stdin.buffer.read(1 << 20):
+        backup.require_room(0)
+        yield block
 
 
 def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
     if not _is_serving(settings):
         raise ToolFailed("moved", "this server is no longer the primary")
+    target = _find_database(settings, database)
+    if (survey := read_record(COMPARED, {}).get(database)) is None:
+        raise ToolFailed("scratch", f"the temporary server has no complete copy of {database}")
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
+        swap.recover_put_back()
         accounts.apply_accounts(live, settings)  # members that lost their volumes have none
-        return tables.replace_database(live, restored, _find_database(settings, database), table)
+        return tables.replace_database(live, restored, target, survey, table)
+
+
+def clean_up(settings: Settings) -> None:
+    """Remove the temporary server. The controller asks for that last, also after a put-back that was killed."""
+    scratch.remove_scratch()
+    if _is_serving(settings):
+        swap.recover_put_back()
 
 
 ACTIONS: dict[str, Callable[..., Any]] = {
@@ -121,8 +119,8 @@ ACTIONS: dict[str, Callable[..., Any]] = {
     "backups": list_backups,
     "lost-history": find_lost_history,
     "compare": compare,
-    "rehearse": rehearse,
+    "rehearse": rehearsal.rehearse,
     "inspect-dump": inspect_dump,
     "put-back": put_back,
-    "remove-scratch": lambda _settings: scratch.remove_scratch(),
+    "remove-scratch": clean_up,
 }

@@ -13,7 +13,7 @@ from uuid import UUID
 import pymysql
 
 from playbooks.host.mysql.backup import Repository, Snapshot, choose_snapshots, require_room
-from playbooks.host.mysql.gtids import parse_gtids
+from playbooks.host.mysql.other_engines import restore_other_engines
 from playbooks.host.mysql.server import Server, build_command, run_program
 from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, SOCKET, WORK, Settings, ToolFailed
 
@@ -28,6 +28,7 @@ OPTIONS = (
     "--secure-file-priv=NULL", "--innodb-flush-log-at-trx-commit=0", "--skip-innodb-doublewrite",
     "--replica-parallel-workers=0", "--performance-schema-digests-size=0", "--performance-schema-error-size=0",
     "--max-allowed-packet=1G", "--character-set-server=utf8mb4", "--collation-server=utf8mb4_0900_ai_ci",
+    "--restrict-fk-on-non-standard-key=OFF",
 )  # fmt: skip
 EVENT_HEADER, GTID_BODY = struct.Struct("<IBIIIH"), struct.Struct("<x16sq17x7s7s")
 GTID_EVENT, HAS_ORIGINAL = 33, 0x80
@@ -76,16 +77,13 @@ def expire_scratch() -> None:
             remove_scratch()
 
 
-def restore_time(settings: Settings, snapshots: Sequence[Snapshot], at: float, gtids: str = "") -> str:
-    """Start the temporary server with the data of the Unix time `at`, or with exactly the transactions `gtids`.
-
-    Return the name of the copy that it began with.
-    """
-    if (chosen := choose_snapshots(snapshots, at)) is None:
-        raise ToolFailed("time", "no backup covers this time")
+def restore_time(settings: Settings, snapshots: Sequence[Snapshot], at: float) -> str:
+    """Start the temporary server with the data of the Unix time `at`, and return the name of the copy that it used."""
     with remove_on_failure():
-        _restore_snapshots(settings, *chosen, at, gtids)
-    return chosen[0].id[:8]
+        label, last = prepare_replay(settings, snapshots, at, lambda _group, _number, committed: committed <= at)
+        replay_logs(last)
+    shutil.rmtree(RELAY_LOG.parent)
+    return label
 
 
 @contextmanager
@@ -97,36 +95,48 @@ def remove_on_failure() -> Iterator[None]:
         raise
 
 
-def _restore_snapshots(settings: Settings, base: Snapshot, logs: Snapshot, at: float, gtids: str) -> None:
-    """The server applies the logs as if a source had sent them, which is many times faster than mysqlbinlog's SQL."""
+def prepare_replay(
+    settings: Settings, snapshots: Sequence[Snapshot], at: float, is_wanted: Callable[[str, int, float], bool]
+) -> tuple[str, str]:
+    """Start the temporary server on a copy from before `at`. Return its name, and the last wanted GTID of the logs."""
+    if (chosen := choose_snapshots(snapshots, at)) is None:
+        raise ToolFailed("time", "no backup covers this time")
     create_folder()
-    require_room(base.size + sum(path.stat().st_size for path in DATA.glob("binlog.*")))
-    repository = Repository(settings)
-    repository.run("restore", "--no-lock", base.id, f"--target={SCRATCH_DATA}")
-    repository.run("restore", "--no-lock", logs.id, f"--target={RELAY_LOG.parent}")
-    files, wanted = sorted(RELAY_LOG.parent.iterdir(), key=lambda path: int(path.suffix[1:])), parse_gtids(gtids)
-
-    def is_wanted(source: str, number: int, committed: float) -> bool:
-        return any(first <= number <= last for first, last in wanted.get(source, ())) if gtids else committed <= at
-
-    files, last = truncate_logs(files, is_wanted)
-    files = [path.rename(RELAY_LOG.with_suffix(path.suffix)) for path in files]
-    RELAY_LOG.with_suffix(".index").write_text("".join(f"{path}\n" for path in files), encoding="utf-8")
+    # Earlier releases did not record the size of the logs.
+    require_room(sum(one.size or sum(path.stat().st_size for path in DATA.glob("binlog.*")) for one in chosen))
+    repository, files, download = Repository(settings), list[Path](), RELAY_LOG.with_name("download")
+    repository.run("restore", "--no-lock", chosen[0].id, f"--target={SCRATCH_DATA}")
+    for logs in chosen[1:]:  # they may overlap, because the server skips a transaction that it has
+        repository.run("restore", "--no-lock", logs.id, f"--target={download}")
+        for path in sorted(download.iterdir(), key=lambda path: int(path.suffix[1:])):
+            files.append(path.rename(RELAY_LOG.with_suffix(f".{len(files) + 1:06}")))
+    wanted, last = truncate_logs(files, is_wanted)
+    for path in files[len(wanted) :]:
+        path.unlink()
+    RELAY_LOG.with_suffix(".index").write_text("".join(f"{path}\n" for path in wanted), encoding="utf-8")
     run_program(["chown", "--recursive", "mysql:", str(FOLDER)], "scratch")
     start_scratch(settings, f"--relay-log={RELAY_LOG}")
     with Server(SCRATCH_SOCKET) as server:
+        restore_other_engines(server, SCRATCH_DATA)
         server.run(
             "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'none', RELAY_LOG_FILE = %s, RELAY_LOG_POS = 4 FOR CHANNEL ''",
             str(files[0]),
         )
-        server.run("START REPLICA SQL_THREAD FOR CHANNEL ''")
+    return chosen[0].id[:8], last
+
+
+def replay_logs(last: str) -> None:
+    """Apply the logs up to a GTID as if a source had sent them, which is many times faster than mysqlbinlog's SQL."""
+    is_applied = "SELECT GTID_SUBSET(%s, @@gtid_executed)"
+    with Server(SCRATCH_SOCKET) as server:
+        if server.read_value(is_applied, last):
+            return
+        server.run("START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = %s FOR CHANNEL ''", last)
         while server.read_value("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)", last):
             ((state, error),) = server.run(READ_REPLAY)
-            if state != "ON":
+            if state != "ON" and not server.read_value(is_applied, last):
                 raise ToolFailed("replay", f"the binary logs cannot be applied: {error[:300]}")
         server.run("STOP REPLICA FOR CHANNEL ''")
-    for path in files:
-        path.unlink(missing_ok=True)
 
 
 def truncate_logs(files: Sequence[Path], is_wanted: Callable[[str, int, float], bool]) -> tuple[list[Path], str]:

@@ -20,8 +20,8 @@ LONG_TASK_TIMEOUT_S = 14 * 86400
 class Server:
     """One connection, which is opened on first use and again after a failure. Statements raise pymysql.Error."""
 
-    def __init__(self, socket: Path = SOCKET, timeout: float | None = None) -> None:
-        self.socket, self._timeout = socket, timeout
+    def __init__(self, socket: Path = SOCKET, timeout: float | None = None, user: str = "root") -> None:
+        self.socket, self._timeout, self._user = socket, timeout, user
         self._connection: Any = None
 
     def __enter__(self) -> Self:
@@ -30,11 +30,11 @@ class Server:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def run(self, statement: str, *values: Any) -> Sequence[tuple[Any, ...]]:
+    def run(self, statement: str | bytes, *values: Any) -> Sequence[tuple[Any, ...]]:
         if self._connection is None or not self._connection.open:
             self._connection = pymysql.connect(
                 unix_socket=str(self.socket),
-                user="root",
+                user=self._user,
                 charset="utf8mb4",
                 autocommit=True,
                 read_timeout=self._timeout,
@@ -100,9 +100,13 @@ def feed_client(socket: Path, user: str, database: str, chunks: Iterable[bytes],
             raise ToolFailed(code, next((line[:300] for line in lines if line.startswith("ERROR")), "mysql failed"))
 
 
-def stream_output(argv: Sequence[str], code: str) -> Iterable[bytes]:
+def stream_output(argv: Sequence[str], code: str, stdin: IO[bytes] | None = None) -> Iterable[bytes]:
     """Yield a program's output. Raises ToolFailed with `code` at its end if the program failed."""
-    with tempfile.TemporaryFile() as errors, subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=errors) as process:
+    with (
+        tempfile.TemporaryFile() as errors,
+        # With a pipe of this size, the program writes the next block while the caller works on one.
+        subprocess.Popen(argv, stdin=stdin, stdout=subprocess.PIPE, stderr=errors, pipesize=1 << 20) as process,
+    ):
         assert process.stdout
         while chunk := process.stdout.read(1 << 20):
             yield chunk

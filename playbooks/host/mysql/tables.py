@@ -2,37 +2,31 @@
 
 from __future__ import annotations
 
-import signal
-import time
-from contextlib import suppress
+import math
 from hashlib import sha256
 from typing import Any
 
 import pymysql
 
-from playbooks.host.mysql.accounts import lock_account, read_sizes
+from playbooks.host.mysql import rows
+from playbooks.host.mysql.accounts import read_sizes
 from playbooks.host.mysql.backup import require_room
-from playbooks.host.mysql.server import Server, build_command, feed_client, quote, stream_output
+from playbooks.host.mysql.other_engines import READ_OTHER_ENGINES, list_unsaved_tables
+from playbooks.host.mysql.programs import create_programs, read_programs
+from playbooks.host.mysql.scratch import SCRATCH_DATA
+from playbooks.host.mysql.server import Server, quote
 from playbooks.host.mysql.settings import Database, ToolFailed
+from playbooks.host.mysql.swap import LOADER, STAGING, open_staging, swap_tables
 
+Survey = dict[str, dict[str, Any]]
+"""The number of `rows`, their `checksum` and a digest of the `columns`, by table."""
 LEASES = "govcloud_coordination"
 """The table of an application's lease and job runs. It describes the present, so it is never restored."""
 PROGRAMS = "(views, routines and triggers)"
-STAGING, LOADER = "govcloud_loading", "govcloud_loader"
-DUMP_OPTIONS = (
-    "--user=root", "--default-character-set=utf8mb4", "--hex-blob", "--skip-triggers", "--skip-comments",
-    "--skip-lock-tables", "--skip-add-locks", "--no-tablespaces", "--set-gtid-purged=OFF", "--max-allowed-packet=1G",
-    "--complete-insert",
-)  # fmt: skip
-READ_PROGRAMS = """SELECT routine_type, routine_name, definer, 0, '' FROM information_schema.routines
-    WHERE routine_schema = %s
-    UNION ALL SELECT 'VIEW', table_name, definer, 0, '' FROM information_schema.views WHERE table_schema = %s
-    UNION ALL SELECT 'TRIGGER', trigger_name, definer, action_order, event_object_table
-    FROM information_schema.triggers WHERE trigger_schema = %s ORDER BY 4, 1, 2"""
+ACCEPT_STORED_VALUES = "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', foreign_key_checks = OFF"
+"""A strict mode refuses values that a table can hold, such as the empty one of an ENUM. Checksums take its place."""
 READ_FOREIGN_KEYS = """SELECT 1 FROM information_schema.referential_constraints
     WHERE constraint_schema = %s AND %s IN (table_name, referenced_table_name)"""
-READ_FLOATS = """SELECT table_name, column_name FROM information_schema.columns
-    WHERE table_schema = %s AND data_type = 'float' AND generation_expression = ''"""
 
 
 def list_tables(server: Server, database: str) -> list[str]:
@@ -40,43 +34,32 @@ def list_tables(server: Server, database: str) -> list[str]:
     return sorted(name for (name,) in server.run(query, database) if name != LEASES)
 
 
-def survey_database(server: Server, database: str) -> dict[str, dict[str, Any]]:
-    """Return the row count, checksum and columns of each table. Views, routines and triggers count as one more."""
-    server.run("SET time_zone = '+00:00', sql_mode = ''")
-    found = {table: _survey_table(server, database, table) for table in list_tables(server, database)}
-    if programs := _read_programs(server, database):
-        found[PROGRAMS] = {
-            "rows": len(programs),
-            "checksum": sha256(repr(programs).encode()).hexdigest(),
-            "columns": "",
-        }
+def survey_databases(server: Server, names: list[str], known: dict[str, Survey] | None = None) -> dict[str, Survey]:
+    """Survey the databases that exist, except their `known` tables. Views, routines and triggers count as a table."""
+    present = {name for (name,) in server.run("SHOW DATABASES")}
+    return {name: _survey_database(server, name, (known or {}).get(name, {})) for name in names if name in present}
+
+
+def _survey_database(server: Server, database: str, known: Survey) -> Survey:
+    found = {one: known.get(one) or _survey_table(server, database, one) for one in list_tables(server, database)}
+    if programs := read_programs(server, database):
+        checksum = sha256(repr(programs).encode()).hexdigest()
+        found[PROGRAMS] = {"rows": len(programs), "checksum": checksum, "columns": ""}
     return found
 
 
 def _survey_table(server: Server, database: str, table: str) -> dict[str, Any]:
-    columns = server.run(
-        "SELECT column_name, column_type, collation_name FROM information_schema.columns "
-        "WHERE table_schema = %s AND table_name = %s ORDER BY ordinal_position",
-        *(database, table),
-    )
-    # CHECKSUM TABLE differs between two servers with the same JSON values.
-    values = (f"CAST({quote(name)} AS DOUBLE)" if kind[:5] == "float" else quote(name) for name, kind, _ in columns)
-    row = ", ".join(f"IFNULL(SHA1({value}), '-')" for value in values)
-    total = f"SUM(CAST(CONV(LEFT(SHA1(CONCAT({row})), 15), 16, 10) AS UNSIGNED))"
-    rows, checksum = server.run(f"SELECT COUNT(*), {total} FROM {quote(database, table)}")[0]  # noqa: S608 - quoted
-    return {"rows": rows, "checksum": str(checksum or 0), "columns": sha256(repr(columns).encode()).hexdigest()[:16]}
+    columns = rows.read_columns(server, database, table)
+    count, checksum = rows.compute_checksum(server, quote(database, table), columns)
+    return {"rows": count, "checksum": checksum, "columns": sha256(repr(columns).encode()).hexdigest()[:16]}
 
 
-def _read_programs(server: Server, database: str, table: str = "") -> list[tuple[str, str, str, str, str]]:
-    """Return the kind, name, definer, SQL mode and CREATE statement of each view, routine and trigger.
-
-    With `table`, return only its triggers.
-    """
-    programs, found = [], server.run(READ_PROGRAMS, database, database, database)
-    for kind, name, definer, *_ in (one for one in found if table in {"", one[4]}):
-        row = server.run(f"SHOW CREATE {kind} {quote(database, name)}")[0]
-        programs.append((kind, name, definer, *(("", row[1]) if kind == "VIEW" else row[1:3])))
-    return programs
+def recompute_generated_columns(live: Server, scratch: Server, database: str) -> None:
+    """Compute stored columns in the service's time zone. A dump has no values for them, and often sets UTC."""
+    scratch.run(f"{ACCEPT_STORED_VALUES}, time_zone = %s", _read_zone(live))
+    for table in list_tables(scratch, database):
+        if rows.may_depend_on_zone(rows.read_columns(scratch, database, table)):
+            scratch.run(f"ALTER TABLE {quote(database, table)} FORCE, ALGORITHM = COPY")
 
 
 def require_no_foreign_keys(live: Server, scratch: Server, database: str, table: str) -> None:
@@ -85,86 +68,74 @@ def require_no_foreign_keys(live: Server, scratch: Server, database: str, table:
         raise ToolFailed("foreign-key", table)
 
 
-def replace_database(live: Server, scratch: Server, database: Database, table: str = "") -> list[str]:
-    """Load the temporary server's database, or one of its tables, beside the live one, and swap them in one statement.
+def replace_database(live: Server, scratch: Server, database: Database, survey: Survey, table: str = "") -> list[str]:
+    """Load the temporary server's database, or one table, beside the live one, and swap them if it matches `survey`.
 
     Return the name of the database that keeps the replaced tables, if there were any. Raises ToolFailed.
     """
-    name, programs = database.name, _read_programs(scratch, database.name, table)
-    require_no_foreign_keys(live, scratch, name, table)
-    if foreign := [program for _, program, definer, _, _ in programs if definer != f"{database.user}@%"]:
+    require_no_foreign_keys(live, scratch, database.name, table)
+    with open_staging(live):
+        new = _stage_tables(live, scratch, database, survey, table, 1)
+        old = [one for one in list_tables(live, database.name) if table in {"", one}]
+        return swap_tables(live, scratch, database, table, old, new)
+
+
+def rehearse_replacement(live: Server, scratch: Server, database: Database, survey: Survey, share: float) -> None:
+    """Do all that `replace_database` does except the swap, with a share of each table's rows."""
+    with open_staging(live):
+        _stage_tables(live, scratch, database, survey, "", share)
+        if failures := create_programs(live, STAGING, read_programs(scratch, database.name)):
+            raise ToolFailed("programs", f"in {database.name}, {failures}")
+
+
+def _stage_tables(
+    live: Server, scratch: Server, database: Database, survey: Survey, only: str, share: float
+) -> list[str]:
+    name, tables = database.name, [one for one in survey if one != PROGRAMS and only in {"", one}]
+    if only and not tables:
+        raise ToolFailed("load", f"the restored database has no table {only}")
+    if foreign := [one.name for one in read_programs(scratch, name, only) if one.definer != f"{database.user}@%"]:
         raise ToolFailed("load", f"{foreign[0]} is defined by another account than {database.user}")
-    new = [table] if table else list_tables(scratch, name)
-    try:
-        _load_staging(live, scratch, name, new)
-        # From here on an interruption would leave the account locked and the triggers missing.
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            signal.signal(number, signal.SIG_IGN)
-        lock_account(live, database.user)
-        try:
-            return _swap_tables(live, name, table, programs)
-        finally:
-            live.run("ALTER USER %s ACCOUNT UNLOCK", database.user)
-    finally:
-        with suppress(pymysql.Error):
-            live.run(f"DROP DATABASE IF EXISTS {STAGING}")
-            live.run(f"DROP USER IF EXISTS {LOADER}@localhost")
-
-
-def _load_staging(live: Server, scratch: Server, name: str, tables: list[str]) -> None:
-    live.run(f"DROP DATABASE IF EXISTS {STAGING}")
-    require_room(2 * read_sizes(scratch).get(name, 0))  # the tables, and their binary logs
-    collation = scratch.read_value(
-        "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = %s", name
-    )
-    for schema in (STAGING, name):
-        live.run(f"CREATE DATABASE IF NOT EXISTS {quote(schema)} COLLATE {quote(collation)}")
+    if unsaved := ", ".join(sorted(list_unsaved_tables(SCRATCH_DATA, name).intersection(tables))):
+        remedy = "restore a time at which they were InnoDB, or the other tables with --table"
+        raise ToolFailed("engine", f"the backup of {name} lacks the rows of non-InnoDB tables ({unsaved}); {remedy}")
+    require_room(int(2 * share * read_sizes(scratch).get(name, 0)))  # the tables, and their binary logs
+    other_engines = {row[:2] for row in scratch.run(READ_OTHER_ENGINES)}
     # A department wrote these definitions, so they are loaded without root's privileges.
-    live.run(f"CREATE USER IF NOT EXISTS {LOADER}@localhost")
-    live.run(f"GRANT ALL ON {STAGING}.* TO {LOADER}@localhost")
-
-    def load(part: str) -> None:
-        dump = build_command("mysqldump", f"--socket={scratch.socket}", *DUMP_OPTIONS, part, "--", name, *tables)
-        feed_client(live.socket, LOADER, STAGING, stream_output(dump, "load"), "load")
-
-    if tables:
-        load("--no-data")
-        # MySQL prints only six digits of a FLOAT, but all digits of a DOUBLE.
-        for table, column in (one for one in scratch.run(READ_FLOATS, name) if one[0] in tables):
-            scratch.run(f"ALTER TABLE {quote(name, table)} MODIFY {quote(column)} DOUBLE")
-        load("--no-create-info")
-
-
-def _swap_tables(live: Server, name: str, only: str, programs: list[tuple[str, str, str, str, str]]) -> list[str]:
-    old, new = [table for table in list_tables(live, name) if only in {"", table}], list_tables(live, STAGING)
-    before = _read_programs(live, name, only)
-    kept = f"govcloud_kept_{time.strftime('%Y%m%d_%H%M%S', time.gmtime())}_{name}"[:64]
-    moves = [f"{quote(name, table)} TO {quote(kept, table)}" for table in old]
-    moves += [f"{quote(STAGING, table)} TO {quote(name, table)}" for table in new]
-    if old:
-        live.run(f"CREATE DATABASE {quote(kept)}")
-    for kind, program, *_ in before:  # a table with a trigger cannot move to another database
-        live.run(f"DROP {kind} {quote(name, program)}")
-    try:
-        if moves:
-            live.run(f"RENAME TABLE {', '.join(moves)}")
-    except pymysql.Error:
-        _create_programs(live, name, before)
-        raise
-    _create_programs(live, name, programs)
-    return [kept] if old else []
-
-
-def _create_programs(live: Server, name: str, programs: list[tuple[str, str, str, str, str]]) -> None:
-    live.run(f"USE {quote(name)}")
-    while programs:  # a view may need one that comes later
-        failed, last = programs[:0], None
-        for program in programs:
+    with Server(live.socket, user=LOADER) as loader:
+        loader.run(f"USE {STAGING}")
+        for table in tables:
             try:
-                live.run("SET sql_mode = %s", program[3])
-                live.run(program[4])
+                if (name, table) in other_engines:
+                    scratch.run(f"{ACCEPT_STORED_VALUES}, time_zone = %s", _read_zone(live))
+                    scratch.run(f"ALTER TABLE {quote(name, table)} ENGINE = InnoDB, ROW_FORMAT = DYNAMIC")
+                _stage_table(loader, scratch, name, table, survey[table], share)
             except pymysql.Error as error:
-                failed, last = [*failed, program], error
-        if len(failed) == len(programs):
-            raise ToolFailed("programs", f"the tables are in place, but {failed[-1][1]} cannot be created: {last}")
-        programs = failed
+                raise ToolFailed("load", f"the table {name}.{table} cannot be loaded: {error}"[:400]) from error
+    return tables
+
+
+def _read_zone(live: Server) -> str:
+    return str(live.read_value("SELECT @@GLOBAL.time_zone"))
+
+
+def _stage_table(loader: Server, scratch: Server, name: str, table: str, stats: dict[str, Any], share: float) -> None:
+    source, target, columns = quote(name, table), quote(table), rows.read_columns(scratch, name, table)
+    limit = math.ceil(stats["rows"] * share) if share < 1 else None
+    expected = rows.compute_checksum(scratch, source, columns, limit) if limit else (stats["rows"], stats["checksum"])
+    written = [one for one in columns if not one.generated]
+    insert = f"INSERT {target} ({', '.join(quote(one.name) for one in written)}) VALUES ".encode()  # noqa: S608 - quoted
+    # MySQL computes generated columns again, in the session's zone. Some drivers set that to UTC.
+    for zone in (_read_zone(loader), *(["+00:00"] if rows.may_depend_on_zone(columns) else [])):
+        for server in (scratch, loader):
+            server.run(f"{ACCEPT_STORED_VALUES}, time_zone = %s", zone)
+        loader.run(scratch.run(f"SHOW CREATE TABLE {source}")[0][1])
+        for batch in rows.read_batches(scratch, source, written, zone, limit) if stats["rows"] else ():
+            loader.run(insert + batch)
+        if rows.compute_checksum(loader, target, columns) == expected:
+            return
+        loader.run(f"DROP TABLE {target}")
+    generated = ", ".join(one.name for one in columns if one.generated == "STORED")
+    cause = f" (its generated columns {generated} may have been computed in another time zone)" if generated else ""
+    detail = f"the loaded table {name}.{table} differs from its source{cause}, so {name} was not changed"
+    raise ToolFailed("differs", f"{detail}; restore with --keep to read its rows")

@@ -1,0 +1,98 @@
+"""The restore test: it restores the present from the backups, compares it, and tries the load into the primary.
+
+Only a global lock would tie a read view to its GTIDs, and that can stall every department. The test instead notes the
+few transactions that were committing as the view opened, and compares after each of them.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Sequence
+from typing import Any
+
+from playbooks.host.mysql import backup, scratch, tables
+from playbooks.host.mysql.accounts import read_sizes
+from playbooks.host.mysql.gtids import Intervals, count_gtids, parse_gtids, subtract_gtids
+from playbooks.host.mysql.server import Server
+from playbooks.host.mysql.settings import Settings
+
+MAX_LOAD_BYTES = 256 << 20
+"""The trial load is replicated and logged, so above this total it takes only the first rows of each table."""
+ATTEMPTS_PER_TRANSACTION = 50
+"""After each such number of attempts, a view may have one more transaction in doubt."""
+
+
+def rehearse(settings: Settings, databases: list[str]) -> dict[str, Any]:
+    """Return the checksums of the live and the restored databases, and how much of each was loaded."""
+    if not backup.read_base_time():
+        backup.back_up(settings)
+    with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
+        at, (certain, possible) = time.time(), _open_view(live)
+        ended, expected = time.time(), tables.survey_databases(live, databases)
+        live.run("COMMIT")
+        # A copy must be from before the view, and the last logs from after it.
+        snapshots = [one for one in backup.store_logs(settings) if not at <= one.at < ended]
+        try:
+            label, stops = _prepare_stops(settings, snapshots, at, parse_gtids(certain), parse_gtids(possible))
+            found = _replay_until_equal(restored, stops, expected)
+            loaded = _try_loads(settings, live, restored, found) if found == expected else {}
+        finally:
+            scratch.remove_scratch()
+    return {"backup": label, "at": at, "restored": found, "live": expected, "loaded": loaded}
+
+
+def _open_view(live: Server) -> tuple[str, str]:
+    """Start a transaction, and return the GTIDs that it certainly sees and those that it may see."""
+    attempts = 0
+    while True:
+        certain = live.read_value("SELECT @@gtid_executed")
+        live.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        # A commit is visible just before its GTID moves from the owned to the executed ones.
+        owned = re.sub(r"#\d+", "", live.read_value("SELECT @@GLOBAL.gtid_owned"))
+        possible = f"{owned},{live.read_value('SELECT @@gtid_executed')}"
+        attempts += 1
+        if count_gtids(subtract_gtids(possible, certain)) <= attempts // ATTEMPTS_PER_TRANSACTION:
+            return certain, possible
+        time.sleep(0.005)
+
+
+def _prepare_stops(
+    settings: Settings, snapshots: Sequence[backup.Snapshot], at: float, certain: Intervals, possible: Intervals
+) -> tuple[str, list[str]]:
+    """Return the name of the copy, and the GTIDs that may be the view's last, in the order of their commits."""
+    stops = [""]
+
+    def is_wanted(group: str, number: int, _committed: float) -> bool:
+        if any(first <= number <= last for first, last in certain.get(group, ())):
+            stops.clear()
+        elif not any(first <= number <= last for first, last in possible.get(group, ())):
+            return False
+        stops.append(f"{group}:{number}")
+        return True
+
+    return scratch.prepare_replay(settings, snapshots, at, is_wanted)[0], stops
+
+
+def _replay_until_equal(
+    restored: Server, stops: Sequence[str], expected: dict[str, tables.Survey]
+) -> dict[str, tables.Survey]:
+    """Return each table's checksum at the first stop at which it is as expected, or else at the last one."""
+    found: dict[str, tables.Survey] = {}
+    for stop in stops:
+        scratch.replay_logs(stop)
+        equal = {
+            name: {table: stats for table, stats in survey.items() if stats == expected[name].get(table)}
+            for name, survey in found.items()
+        }
+        if (found := tables.survey_databases(restored, list(expected), equal)) == expected:
+            break
+    return found
+
+
+def _try_loads(settings: Settings, live: Server, restored: Server, found: dict[str, tables.Survey]) -> dict[str, str]:
+    databases, sizes = [one for one in settings.databases if found.get(one.name)], read_sizes(restored)
+    share = MAX_LOAD_BYTES / max(MAX_LOAD_BYTES, sum(sizes.get(one.name, 0) for one in databases))
+    for database in databases:
+        tables.rehearse_replacement(live, restored, database, found[database.name], share)
+    return {one.name: "database" if share == 1 else "sample" for one in databases}

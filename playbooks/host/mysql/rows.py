@@ -1,0 +1,134 @@
+"""Computes the checksum of a table's rows, and copies them between servers without changing a value.
+
+mysqldump does not: it rounds a FLOAT to six digits, converts text, and lets MySQL parse the numbers in JSON again.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import tempfile
+from collections.abc import Iterator, Sequence
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+from playbooks.host.mysql.server import Server, build_command, quote, stream_output
+
+BATCH_ROWS = 10_000
+"""A transaction has about 1 MiB of SQL and at most these rows, because generated columns add to its size."""
+NUMBERS = {"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year"}
+FLOATS, TIMES = {"float", "double"}, {"date", "time", "datetime", "timestamp"}
+SHORT_STRINGS = {"char", "varchar", "binary", "varbinary", "tinytext", "text", "tinyblob", "blob", "bit"}
+READ_COLUMNS = """SELECT column_name, data_type, column_type, collation_name,
+    REGEXP_SUBSTR(extra, '(STORED|VIRTUAL)(?= GENERATED)')
+    FROM information_schema.columns WHERE table_schema = %s AND table_name = %s ORDER BY ordinal_position"""
+
+
+class TableColumn(NamedTuple):
+    """A column of a table. `generated` is STORED, VIRTUAL or None."""
+
+    name: str
+    kind: str
+    full_type: str
+    collation: str | None
+    generated: str | None
+
+
+def read_columns(server: Server, database: str, table: str) -> list[TableColumn]:
+    return [TableColumn(*row) for row in server.run(READ_COLUMNS, database, table)]
+
+
+def may_depend_on_zone(columns: Sequence[TableColumn]) -> bool:
+    """Return whether the time zone of the session that writes a row could affect its stored values."""
+    is_timed = any(one.kind == "timestamp" or (one.generated and one.kind in TIMES) for one in columns)
+    return is_timed and any(one.generated == "STORED" for one in columns)
+
+
+def _build_select(value: str, table: str, limit: int | None) -> str:
+    # Without an index, the first rows are the same ones for every query.
+    return f"SELECT {value} FROM {table}" + (f" USE INDEX () LIMIT {limit}" if limit else "")  # noqa: S608 - quoted
+
+
+def compute_checksum(
+    server: Server, table: str, columns: Sequence[TableColumn], limit: int | None = None
+) -> tuple[int, str]:
+    """Return the number and the checksum of the rows of a table, whose name is quoted, or of its first `limit` rows.
+
+    CHECKSUM TABLE differs between two servers with the same JSON values.
+    """
+    values = ", ".join(_build_checked_value(one) for one in columns if one.generated != "VIRTUAL") or "''"
+    digest = f"CAST(CONV(LEFT(SHA1(CONCAT_WS(_binary',', {values})), 15), 16, 10) AS UNSIGNED) AS digest"
+    server.run("SET time_zone = '+00:00', sql_mode = ''")
+    digests = f"({_build_select(digest, table, limit)}) AS digests"
+    ((count, total),) = server.run(_build_select("COUNT(*), SUM(digest)", digests, None))
+    return count, str(total or 0)
+
+
+def _build_checked_value(column: TableColumn) -> str:
+    name = quote(column.name)
+    if column.kind in NUMBERS | FLOATS | TIMES:
+        return f"IFNULL({_build_literal(column)}, '')"
+    if column.kind in {"enum", "set"}:  # a definition can lose a member's text, and two members can look alike
+        return f"IFNULL(CAST({name} AS UNSIGNED), -1), CAST({name} AS BINARY)"
+    if column.kind in SHORT_STRINGS:
+        return f"IFNULL(LENGTH({name}), -1), CAST({name} AS BINARY)"
+    return f"IFNULL(SHA1({name}), '')"
+
+
+def _build_literal(column: TableColumn) -> str:
+    """Return the expression that prints a column's value as SQL, in ASCII and on one line."""
+    name = quote(column.name)
+    if column.kind in NUMBERS:
+        return f"CONCAT({name})"
+    if column.kind in {"enum", "set", "bit"}:
+        return f"CONCAT(CAST({name} AS UNSIGNED))"
+    if column.kind in FLOATS | TIMES:
+        # MySQL's other conversions to text cut a DOUBLE off after 22 characters.
+        value = f"CAST(CAST({name} AS DOUBLE) AS JSON)" if column.kind in FLOATS else name
+        return f"""CONCAT("'", {value}, "'")"""
+    if column.kind == "json":  # J marks a document that would change if MySQL parsed its text
+        is_stable = f"CAST(CAST(CAST({name} AS CHAR) AS JSON) AS BINARY) = CAST({name} AS BINARY)"
+        return f"CONCAT(IF({is_stable}, '_utf8mb4 0x', 'J'), HEX(CAST({name} AS BINARY)))"
+    return f"""CONCAT("x'", HEX({name}), "'")"""
+
+
+def _build_json(value: Any) -> str:
+    """Return the SQL that constructs a parsed JSON value, whose fractions are their text as bytes."""
+    if isinstance(value, dict):
+        return f"JSON_OBJECT({','.join(_build_json(part) for pair in value.items() for part in pair)})"
+    if isinstance(value, list):
+        return f"JSON_ARRAY({','.join(map(_build_json, value))})"
+    if isinstance(value, str):
+        return f"_utf8mb4 x'{value.encode().hex()}'"
+    if isinstance(value, bytes):  # it was a DECIMAL unless MySQL prints a DOUBLE like that
+        text, number = value.decode(), float(value)
+        is_double = text == f"{Decimal(repr(number)):f}" and (not number or 1e-15 <= abs(number) < 1e15)
+        return f"{text}e0" if is_double else text
+    return json.dumps(value)
+
+
+def _expand_json(found: re.Match[bytes]) -> bytes:
+    document = json.loads(bytes.fromhex(found[1].decode()), parse_float=str.encode)
+    return f"CAST({_build_json(document)} AS JSON)".encode()
+
+
+def read_batches(
+    server: Server, table: str, columns: Sequence[TableColumn], zone: str, limit: int | None
+) -> Iterator[bytes]:
+    """Yield a table's rows as lists for INSERT ... VALUES. MySQL's client reads many times faster than PyMySQL."""
+    values = ", ".join(f"IFNULL({_build_literal(one)}, 'NULL')" for one in columns) or "''"
+    query = _build_select(f"CONCAT('(', CONCAT_WS(',', {values}), ')')", table, limit)
+    options = ("--user=root", "--default-character-set=utf8mb4", "--max-allowed-packet=1G", "--quick", "--raw", "-BN")
+    with tempfile.TemporaryFile() as script:
+        # In hexadecimal, the client cannot take a part of a department's names for one of its own commands.
+        variables = f"time_zone = '{zone}', sql_mode = '', net_write_timeout = 86400"
+        script.write(f"SET {variables}, @q = _utf8mb4 0x{query.encode().hex()}; PREPARE q FROM @q; EXECUTE q".encode())
+        script.seek(0)
+        pending = []
+        for block in stream_output(build_command("mysql", f"--socket={server.socket}", *options), "load", script):
+            pending.append(block)
+            if b"\n" in block:
+                *rows, rest = b"".join(pending).split(b"\n")
+                pending = [rest]
+                for start in range(0, len(rows), BATCH_ROWS):
+                    yield re.sub(rb"J(\w+)", _expand_json, b",".join(rows[start : start + BATCH_ROWS]))
