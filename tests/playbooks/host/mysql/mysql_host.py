@@ -15,7 +15,7 @@ import pymysql
 from inventories.derive import derive_inventory
 from playbooks.host.mysql.scratch import SCRATCH_SOCKET
 from playbooks.host.mysql.settings import HOME, PROGRAM, SOCKET, WORK, ToolFailed
-from playbooks.host.paths import COMMAND_FOLDER
+from playbooks.host.paths import COMMAND_FOLDER, PROGRAM_FOLDER
 from tests.dr_drills.pretence import AUTHORITY
 from tests.inventories import clouds
 from tests.playbooks.host import local_hosts
@@ -30,6 +30,11 @@ SHOP, NEIGHBOUR = "shop_db", "shop2db"
 """Two departments' databases and accounts. If _ were a wildcard, a grant on the first would cover the second."""
 TIMEOUTS = {"PEER_TIMEOUT_S = 1.5": 60, "STALE_S = 4.0": 60}
 """On a busy machine, these would make the member look closed for a moment."""
+SESSION = {"autocommit": True, "connect_timeout": 60}
+PRELUDE = f"""import os, sys, time
+sys.path.insert(0, "{PROGRAM_FOLDER}")
+from playbooks.host.mysql import backup, rehearsal, restore, server, settings
+own = settings.load_settings()"""
 # These two stand in for systemd, as far as the temporary server needs it.
 SYSTEMD_RUN = """#!/bin/sh
 for word; do
@@ -57,8 +62,8 @@ SYSTEMCTL = """#!/bin/sh
 """
 
 
-def _run_statements(statements: tuple[str, ...], **login: Any) -> Rows:
-    with pymysql.connect(**login, autocommit=True, connect_timeout=60) as connection, connection.cursor() as cursor:
+def _run_statements(connection: pymysql.Connection, statements: tuple[str, ...]) -> Rows:
+    with connection, connection.cursor() as cursor:
         for statement in statements:
             cursor.execute(statement)
         return list(cursor.fetchall())
@@ -78,15 +83,22 @@ class MysqlHost:
             raise ToolFailed(answer["error"], answer["detail"])
         return answer["result"]
 
+    def run_python(self, code: str, *, check: bool = True) -> bytes:
+        """Run code on the host, with the modules of its backups imported and `own` as its settings."""
+        return self.host.run_program("python3", "-I", "-c", f"{PRELUDE}\n{code}", check=check)
+
     def query(self, account: str, *statements: str, **changed: Any) -> Rows:
-        """Query the live server as an application, over TLS. `changed` replaces arguments of the connection."""
+        return _run_statements(self.connect(account, **changed), statements)
+
+    def connect(self, account: str, **changed: Any) -> pymysql.Connection:
+        """Connect to the live server as an application, over TLS. `changed` replaces arguments of the connection."""
         login = {"host": self.host.address, "user": account, "password": f"secret-of-{account}", "database": account}
         login["ssl"] = ssl.create_default_context(cadata=AUTHORITY.certificate)
-        return _run_statements(statements, **login | changed)
+        return pymysql.connect(**SESSION | login | changed)
 
     def query_as_root(self, *statements: str, socket: Path = SOCKET) -> Rows:
         path = str(self.host.locate_file(socket))
-        return _run_statements(statements, unix_socket=path, user="root", ssl_disabled=True)
+        return _run_statements(pymysql.connect(unix_socket=path, user="root", ssl_disabled=True, **SESSION), statements)
 
     def query_scratch(self, database: str, *statements: str) -> Rows:
         """Query the temporary server, in the live server's time zone."""
@@ -118,13 +130,17 @@ def _derive_variables() -> dict[str, Any]:
 
 
 @contextmanager
-def run_mysql_host() -> Iterator[MysqlHost]:
-    """Yield a member that serves clients and has its first backup. The block runs in the member's private network."""
+def run_mysql_host(options: str = "") -> Iterator[MysqlHost]:
+    """Yield a member that serves clients and has its first backup. The block runs in the member's private network.
+
+    `options` are further lines of my.cnf.
+    """
     local_hosts.require_files(BUILD / "lock.txt", "/usr/bin/restic", local_hosts.DEBIAN_LIBRARIES / "pymysql")
     variables = _derive_variables()
     address, store = variables["govcloud_address"], variables["mysql_backup"]["servers"][0]
     rendered = local_hosts.render_role_variables("mysql", {MEMBER: variables}, "[mysql_files, mysql_server_files]")
     files, server_files = rendered[MEMBER]
+    server_files[0]["content"] += f"\n{options}\n"
     for name, script in (("systemd-run", SYSTEMD_RUN), ("systemctl", SYSTEMCTL)):
         files.append({"path": COMMAND_FOLDER / name, "content": script, "mode": "0755"})
     with (

@@ -15,7 +15,9 @@ from playbooks.host.mysql import scratch
 from playbooks.host.mysql.settings import DIVERGED, PROGRAM, SETTINGS, SOCKET, ToolFailed
 from playbooks.host.mysql.tables import PROGRAMS
 from playbooks.host.paths import PROGRAM_FOLDER
+from tests.playbooks.host.local_hosts import wait_for
 from tests.playbooks.host.mysql.mysql_host import NEIGHBOUR, SHOP, MysqlHost
+from tests.playbooks.host.mysql.random_schemas import generate_schema, read_database
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -67,6 +69,18 @@ primary = group.MemberStatus("primary", group=gtids.create_group_name(own.execut
 diverged.save_transactions(live, own, primary)
 print(json.dumps(diverged.list_unreviewed()))
 """
+KILL_PUT_BACK = """
+run = server.Server.run
+def run_and_die(self, statement, *values):
+    rows = run(self, statement, *values)
+    if {word!r} in str(statement):
+        os.write(1, b"killed")
+        os.kill(os.getpid(), 9)
+    return rows
+server.Server.run = run_and_die
+restore.put_back(own, {database!r})
+"""
+READ_LEFTOVERS = "SHOW DATABASES WHERE `Database` IN ('govcloud_loading', 'govcloud_swap')"
 
 
 def read_error_number(mysql: MysqlHost, account: str, statement: str = "SELECT 1", **changed) -> int:
@@ -236,3 +250,49 @@ def test_saved_transactions_replay_exactly_the_rows_that_the_primary_lacks(mysql
     script = re.sub(rb"GTID_NEXT= '.*?'", b"GTID_NEXT= 'AUTOMATIC'", mysql.host.locate_file(saved["path"]).read_bytes())
     mysql.host.run_program(PROGRAM / "bin/mysql", "--no-defaults", "--user=root", f"--socket={SOCKET}", stdin=script)
     assert mysql.query(SHOP, READ_NOTES) == [(2,), (3,), (4,)]
+
+
+def test_random_tables_keep_every_value_through_dump_load_backup_and_put_back(mysql: MysqlHost) -> None:
+    """The neighbour's database is dumped and loaded as the shop's, which is then dropped and restored."""
+    first, later = generate_schema(seed=71, tables=12)
+    mysql.query_as_root("SET GLOBAL restrict_fk_on_non_standard_key = OFF")
+    mysql.query(NEIGHBOUR, *first)
+    options = ("--no-defaults", "--user=root", f"--socket={SOCKET}", "--routines")
+    dump = mysql.host.run_program(PROGRAM / "bin/mysqldump", *options, "--databases", NEIGHBOUR)
+
+    mysql.run_action("inspect-dump", dump, database=SHOP)
+    mysql.run_action("put-back", database=SHOP)
+
+    assert read_database(mysql, SHOP) == (dumped := read_database(mysql, NEIGHBOUR))
+    mysql.query(SHOP, *later)
+    before, at = read_database(mysql, SHOP), time.time()
+    assert before != dumped
+    mysql.query(SHOP, f"DROP DATABASE {SHOP}")
+
+    mysql.run_action("compare", at=at, databases=[SHOP])
+    mysql.run_action("put-back", database=SHOP)
+
+    assert read_database(mysql, SHOP) == before
+
+
+def test_a_put_back_that_differs_or_is_killed_leaves_one_whole_state(mysql: MysqlHost) -> None:
+    """It is killed while it loads, just before the swap, and just after it. Each state has its own trigger."""
+    trigger = "CREATE TRIGGER scale BEFORE INSERT ON notes FOR EACH ROW SET NEW.id = {} * NEW.id"
+    try_insert = ("BEGIN", "INSERT INTO notes VALUES (10)", READ_NOTES)
+    mysql.query(SHOP, *NOTES, trigger.format(2))
+    at = time.time()
+    mysql.query(SHOP, "UPDATE notes SET id = 5", "DROP TRIGGER scale", trigger.format(3))
+    mysql.run_action("compare", at=at, databases=[SHOP])
+    old, new = [(5,), (30,)], [(1,), (20,)]
+
+    mysql.query_scratch(SHOP, "UPDATE notes SET id = 2")
+    assert read_failure_code(mysql, "put-back", database=SHOP) == "differs"
+    assert mysql.query(SHOP, *try_insert) == old
+    mysql.query_scratch(SHOP, "UPDATE notes SET id = 1")
+
+    for word, expected in (("INSERT `notes`", old), ("DROP TRIGGER", old), ("RENAME TABLE", new)):
+        assert mysql.run_python(KILL_PUT_BACK.format(word=word, database=SHOP), check=False) == b"killed"
+        mysql.run_python("restore.swap.recover_put_back()")
+        wait_for(lambda: not mysql.query_as_root(READ_LEFTOVERS))  # the agent may have begun first
+        assert mysql.query(SHOP, *try_insert) == expected
+    assert len(mysql.query_as_root("SHOW DATABASES LIKE 'govcloud_kept%'")) == 1
