@@ -137,7 +137,7 @@ class MysqlDriver:
             f"the primary was not moved, because {why.en} and all clients would wait; repeat when that has ended",
             f"主库未切换：{why.zh}，所有客户端都将等待；请待其结束后重试",
         )
-        raise NeedsOperator(what, code="mysql-switchover-blocked", where=one.name)
+        raise NeedsOperator(what, code="mysql-switchover-blocked", where=member.service)
 
     def _run_command(self, member: Host, verb: str) -> None:
         assert self.hosts

@@ -24,7 +24,7 @@ from playbooks.host.mysql.group import ONLINE, MemberStatus
 from playbooks.host.mysql.gtids import count_gtids, subtract_gtids
 from topology.derived.timings import MAX_LAG_SECONDS
 
-MAX_BACKUP_AGE_S = 3600
+MAX_BACKUP_AGE_S, MAX_COPY_AGE_S = 3600, 48 * 3600
 REPLICATION_TIMEOUT_S = 10.0
 OVERUSES = {
     "prepared-statements": Text("held many prepared statements", "持有大量预处理语句"),
@@ -167,12 +167,20 @@ def _check_lag(view: GroupView) -> Iterator[HealthFinding]:
 
 
 def _check_backups(view: GroupView) -> Iterator[HealthFinding]:
-    newest = max((one.backup.get("until", 0) for one in view.members), default=0)
-    if view.has_backups and view.primaries and time.time() - newest > MAX_BACKUP_AGE_S:
+    if not (view.has_backups and view.primaries):
+        return
+    logs_at, copy_at = (max(one.backup.get(key, 0) for one in view.members) for key in ("until", "base"))
+    if time.time() - logs_at > MAX_BACKUP_AGE_S:
         yield failed(
             view.primaries[0].name,
             "no backup has succeeded in the last hour; see journalctl -u govcloud-mysql-backup",
             "最近一小时内没有成功的备份；请查看 journalctl -u govcloud-mysql-backup",
+        )
+    elif time.time() - copy_at > MAX_COPY_AGE_S:
+        yield warning(
+            view.primaries[0].name,
+            "the daily copy is overdue, although the logs are stored; see journalctl -u govcloud-mysql-backup",
+            "日志仍在备份，但每日全量副本已逾期；请查看 journalctl -u govcloud-mysql-backup",
         )
 
 

@@ -61,9 +61,10 @@ DELIMITER ;
 BACK_UP_WITH_SHORT_DAYS = """
 import sys
 sys.path.insert(0, "/usr/local/lib/govcloud")
-from playbooks.host.mysql import backup, server, settings
+from playbooks.host.mysql import backup, settings
 backup.DAY_S = 0.01
-print(*(one.id for one in backup.back_up(server.Server(), settings.load_settings())))
+backup.back_up(loaded := settings.load_settings())
+print(*(one.id for one in backup.Repository(loaded).list_snapshots()))
 """
 
 

@@ -297,6 +297,8 @@ MysqlMemberBehind:
 MysqlBackupOld:
   govcloud_mysql_backup_timestamp_seconds{instance="a"}: [0+30, -7200]
   govcloud_mysql_backup_timestamp_seconds{instance="b"}: -9000
+MysqlBackupCopyOld:
+  govcloud_mysql_backup_copy_timestamp_seconds: [-90000, -180000]
 MysqlTableUnwritable:
   govcloud_mysql_unwritable_tables: [0, 1]
 MysqlTenantOveruse:

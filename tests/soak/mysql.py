@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from govcloud.errors import OutsideFailed
 from inventories.fleet import Host
+from playbooks.host.mysql.backup import BASE_WANTED
 from tests.lab.mysql_accidents import ACCIDENTS
 from tests.soak import checker, cluster, faults, load, scaling
 from tests.soak.city import LabCity
@@ -188,12 +189,13 @@ def _wait_until_settled(city: MysqlCity) -> None:
 
 
 def time_full_backup(running: Load) -> float:
-    """Purge the logs of the load first. That frees the lab's disk, and makes the next backup a full one."""
+    """Purge the logs of the load first, which frees the lab's disk."""
     city = running.city
     for host in city.database_hosts:
         city.run_sql_on(host.name, "FLUSH LOCAL BINARY LOGS; DO SLEEP(2); PURGE BINARY LOGS BEFORE NOW()")
     scaling.trim_volumes(city)
     primary, started_at = wait_for_roles(city, TIMEOUT_S).primary.name, time.monotonic()
+    city.run_on(primary, "touch", str(BASE_WANTED))
     city.run_on(primary, "systemctl", "start", "govcloud-mysql-backup", timeout_s=TIMEOUT_S)
     return time.monotonic() - started_at
 

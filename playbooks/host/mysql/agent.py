@@ -18,15 +18,14 @@ from typing import Any
 import pymysql
 
 from playbooks.host.files import hold_lock
-from playbooks.host.mysql import accounts, applier, commit_time, diverged, group, member, records, space, tenants
-from playbooks.host.mysql.backup import BACKUP_RECORD
+from playbooks.host.mysql import accounts, applier, commit_time, diverged, group, member, records, space, swap, tenants
+from playbooks.host.mysql.backup import BACKUP_RECORD, BASE_WANTED
 from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import (
     CHECK_PORT,
     HOME,
-    STATE,
     STATUS_PORT,
     UNIT,
     Settings,
@@ -169,7 +168,7 @@ class Agent:
             if own.state == group.OFFLINE and any(peer.has_majority for peer in peers.values()):
                 records.SAW_GROUP_END.unlink(missing_ok=True)
             if own.is_primary and any(peer.applier_failures for peer in peers.values()):
-                (STATE / "base-wanted").touch()  # a restore could not replay that transaction either
+                BASE_WANTED.touch()  # a restore could not replay that transaction either
             decision = group.decide(own, peers, list(self._settings.members))
             if decision.action is Action.COPY and time.monotonic() < self._refusal[1]:
                 decision = Decision(Action.WAIT, self._refusal[0])
@@ -229,7 +228,7 @@ class Agent:
         return 1.0
 
     def run_upkeep(self) -> float:
-        """Enforce the size limits, free space, and publish the metrics."""
+        """Enforce the size limits, free space, finish a killed put-back, and publish the metrics."""
         own, sizes = self.status, {}
         try:
             self._notes["saved"] = diverged.list_unreviewed()
@@ -241,6 +240,8 @@ class Agent:
             if own.state == group.ONLINE:
                 commit_time.record_commit_time(own)
             space.purge_stored_logs(self._keeper, self._settings)
+            if own.is_serving:
+                swap.recover_put_back()
         finally:
             write_metrics(self.status, self._settings, sizes)
         return UPKEEP_INTERVAL_S if own.state == group.ONLINE else 2.0

@@ -27,8 +27,10 @@ def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, Datab
         "lag_seconds": own.lag_s,
         "unwritable_tables": len(own.unwritable),
         "saved_transactions": sum(one["transactions"] for one in own.saved),
-        **({"backup_timestamp_seconds": own.backup.get("until", 0)} if settings.backup else {}),
     }
+    if settings.backup:
+        values["backup_timestamp_seconds"] = own.backup.get("until", 0)
+        values["backup_copy_timestamp_seconds"] = own.backup.get("base", 0)
     yield from (f"govcloud_mysql_{name} {float(value):.0f}\n" for name, value in values.items())
     for one in own.saved:
         yield f"govcloud_diverged_transactions{{path={json.dumps(one['path'])}}} {one['transactions']}\n"

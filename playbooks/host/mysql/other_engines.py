@@ -14,7 +14,7 @@ from pathlib import Path
 from playbooks.host.mysql.server import Server, quote
 from playbooks.host.mysql.settings import DATA, ToolFailed, read_record, write_record
 
-SAVED, UNSAVED = "#other-engines", "#unsaved-tables.json"
+SAVED, UNSAVED, DISABLED = "#other-engines", "#unsaved-tables.json", "#disabled-engines.json"
 SUFFIXES = {".MYD", ".MYI", ".CSV", ".CSM", ".ARZ"}
 READ_OTHER_ENGINES = """SELECT table_schema, table_name, engine FROM information_schema.tables
     WHERE engine <> 'InnoDB' AND table_schema NOT IN ('mysql', 'performance_schema')"""
@@ -41,6 +41,12 @@ def copy_other_engines(server: Server, copy: Path) -> Iterator[None]:
     if files != _read_file_times():
         raise ToolFailed("engine", "a table that is not InnoDB was altered during the copy")
     write_record(copy / UNSAVED, unsaved)
+    write_record(copy / DISABLED, server.read_value("SELECT @@disabled_storage_engines"))
+
+
+def build_engine_option(data: Path) -> str:
+    """Return the copied server's setting. Its logs name the engine that was asked for, not the InnoDB that it used."""
+    return f"--disabled-storage-engines={read_record(data / DISABLED, '')}"
 
 
 def restore_other_engines(server: Server, data: Path) -> None:

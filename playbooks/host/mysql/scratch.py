@@ -13,7 +13,7 @@ from uuid import UUID
 import pymysql
 
 from playbooks.host.mysql.backup import Repository, Snapshot, choose_snapshots, require_room
-from playbooks.host.mysql.other_engines import restore_other_engines
+from playbooks.host.mysql.other_engines import build_engine_option, restore_other_engines
 from playbooks.host.mysql.server import Server, build_command, run_program
 from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, SOCKET, WORK, Settings, ToolFailed
 
@@ -115,7 +115,7 @@ def prepare_replay(
         path.unlink()
     RELAY_LOG.with_suffix(".index").write_text("".join(f"{path}\n" for path in wanted), encoding="utf-8")
     run_program(["chown", "--recursive", "mysql:", str(FOLDER)], "scratch")
-    start_scratch(settings, f"--relay-log={RELAY_LOG}")
+    start_scratch(settings, f"--relay-log={RELAY_LOG}", build_engine_option(SCRATCH_DATA))
     with Server(SCRATCH_SOCKET) as server:
         restore_other_engines(server, SCRATCH_DATA)
         server.run(

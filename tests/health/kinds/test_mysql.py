@@ -15,7 +15,9 @@ from tests.playbooks.host.mysql.test_group import NAMES, build_online
 
 def judge(**changes):
     members = {name: build_online(name, is_serving=name == "north") for name in NAMES}
-    members["south"] = replace(members["south"], backup={"until": time.time()})  # the primary before a failover
+    members["south"] = replace(
+        members["south"], backup=dict.fromkeys(("base", "until"), time.time())
+    )  # once the primary
     for name, change in changes.items():
         members[name] = change if isinstance(change, Unknown) else replace(members[name], **change)
     view = GroupView("content", members, has_backups=True)
@@ -38,6 +40,7 @@ def judge(**changes):
         ({"north": {"overuses": [{"owner": "a", "resource": "memory", "action": "ended"}]}}, {("S50", "warning")}),
         ({"away": {"lag_s": 31}}, {("S44", "fail")}),
         ({"south": {"backup": {"until": 1}}}, {("S45", "fail")}),
+        ({"south": {"backup": {"until": 1e12, "base": 1}}}, {("S45", "warning")}),
         ({"north": {"unwritable": ["a.b"]}}, {("S46", "warning")}),
         ({"south": {"saved": [{"path": "x.sql", "transactions": 2}]}}, {("S47", "warning")}),
     ],

@@ -313,11 +313,19 @@ groups:
         annotations:
           summary: "{{ $labels.service }} has had no backup for an hour"
           summary_zh: "{{ $labels.service }} 已一小时没有备份"
-          action: >-
-            Read `journalctl -u govcloud-mysql-backup` on the primary. A backup needs a working object store, and over half of the data
-            volume free.
-          action_zh: "在主库上查看 `journalctl -u govcloud-mysql-backup`。备份要求对象存储正常，且数据卷有一半以上空闲。"
+          action: "Read `journalctl -u govcloud-mysql-backup` on the primary. A backup needs a working object store."
+          action_zh: "在主库上查看 `journalctl -u govcloud-mysql-backup`。备份要求对象存储正常。"
           runbook_url: docs/reference/alerts.md#mysqlbackupold
+      - alert: MysqlBackupCopyOld
+        expr: time() - max by (service) (govcloud_mysql_backup_copy_timestamp_seconds) > 48 * 3600
+        for: 5m
+        labels: {rule: S45, severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} has had no daily copy for two days, so its restores get slower and its backups do not expire"
+          summary_zh: "{{ $labels.service }} 已两天没有每日全量副本，恢复将变慢，备份也不会过期"
+          action: "Read `journalctl -u govcloud-mysql-backup` on the primary. A copy needs over half of the data volume free."
+          action_zh: "在主库上查看 `journalctl -u govcloud-mysql-backup`。全量副本要求数据卷有一半以上空闲。"
+          runbook_url: docs/reference/alerts.md#mysqlbackupcopyold
       - alert: MysqlTableUnwritable
         expr: govcloud_mysql_unwritable_tables > 0
         for: 1m

@@ -64,7 +64,6 @@ LIST_SNAPSHOTS = "print(backup.Repository(own).run('snapshots', '--json').decode
 def mysql_host() -> Iterator[MysqlHost]:
     """A member that allows all engines, as those of earlier releases did."""
     with run_mysql_host('disabled_storage_engines = ""') as running:
-        running.query_as_root("SET GLOBAL max_allowed_packet = 1 << 30, GLOBAL restrict_fk_on_non_standard_key = OFF")
         yield running
 
 

@@ -255,7 +255,6 @@ def test_saved_transactions_replay_exactly_the_rows_that_the_primary_lacks(mysql
 def test_random_tables_keep_every_value_through_dump_load_backup_and_put_back(mysql: MysqlHost) -> None:
     """The neighbour's database is dumped and loaded as the shop's, which is then dropped and restored."""
     first, later = generate_schema(seed=71, tables=12)
-    mysql.query_as_root("SET GLOBAL restrict_fk_on_non_standard_key = OFF")
     mysql.query(NEIGHBOUR, *first)
     options = ("--no-defaults", "--user=root", f"--socket={SOCKET}", "--routines")
     dump = mysql.host.run_program(PROGRAM / "bin/mysqldump", *options, "--databases", NEIGHBOUR)

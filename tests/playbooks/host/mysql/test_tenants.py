@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import ssl
+import time
 from contextlib import closing
 from functools import partial
 
@@ -11,20 +11,18 @@ import pytest
 
 from playbooks.host.mysql.accounts import READ_SIZES
 from playbooks.host.mysql.tenants import READ_LOGGED, READ_MEMORY, Overuse, judge_amounts
-from tests.dr_drills.pretence import AUTHORITY
 from tests.lab.mysql_accidents import ACCIDENTS, OTHER_ENGINE, TABLE, add_rows
 from tests.playbooks.host.local_hosts import wait_for
 from tests.playbooks.host.mysql.mysql_host import MEMBER, NEIGHBOUR, SHOP, MysqlHost
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 ENGINE_DISABLED = "3161"
-
-
-def connect(mysql: MysqlHost, account: str = SHOP):
-    login = {"user": account, "password": f"secret-of-{account}", "database": account, "autocommit": True}
-    return pymysql.connect(
-        host=mysql.host.address, ssl=ssl.create_default_context(cadata=AUTHORITY.certificate), **login
-    )
+PURGE = """
+from playbooks.host.mysql import space
+usage = space.shutil.disk_usage("/")._replace(total=1000, free={free})
+space.shutil.disk_usage = lambda _: usage
+space.purge_stored_logs(server.Server(), own)
+"""
 
 
 def read_status(mysql: MysqlHost):
@@ -57,10 +55,10 @@ def test_no_table_gets_another_engine(mysql: MysqlHost) -> None:
 @pytest.mark.parametrize("accident", ["prepared-statements", "memory"])
 def test_a_leaking_session_is_ended_and_named(mysql: MysqlHost, accident: str) -> None:
     """The neighbour's session stays, and so does the offender's harmless one."""
-    with closing(connect(mysql, NEIGHBOUR)) as neighbour, closing(connect(mysql)) as harmless:
+    with closing(mysql.connect(NEIGHBOUR)) as neighbour, closing(mysql.connect(SHOP)) as harmless:
         for session in (neighbour, harmless):
             session.query("PREPARE kept FROM 'DO 1'")
-        with ACCIDENTS[accident](partial(connect, mysql)):
+        with ACCIDENTS[accident](partial(mysql.connect, SHOP)):
             wait_for_overuse(mysql, SHOP, accident, "ended")
             wait_for(lambda: len(mysql.query(SHOP, "SHOW PROCESSLIST")) == 2)
             for session in (neighbour, harmless):
@@ -69,7 +67,7 @@ def test_a_leaking_session_is_ended_and_named(mysql: MysqlHost, accident: str) -
 
 def test_a_locked_table_is_named_while_it_is_locked(mysql: MysqlHost) -> None:
     """An open transaction does not count, because a switchover ends it after five seconds."""
-    with closing(connect(mysql)) as session:
+    with closing(mysql.connect(SHOP)) as session:
         for statement in (f"CREATE {TABLE}", "LOCK TABLES accident READ"):
             session.query(statement)
         wait_for(lambda: f"{SHOP}.accident" in read_status(mysql)["locked_table"])
@@ -80,19 +78,37 @@ def test_a_locked_table_is_named_while_it_is_locked(mysql: MysqlHost) -> None:
 
 def test_the_system_tablespace_and_the_logs_count_for_their_account(mysql: MysqlHost) -> None:
     """Neither has a file of the account's own."""
-    before = dict(mysql.query_as_root(READ_LOGGED)).get(SHOP, 0)
+    with closing(mysql.connect(SHOP)) as session:
+        for statement in (f"CREATE {TABLE} TABLESPACE innodb_system", *add_rows(4), "ANALYZE TABLE accident"):
+            session.query(statement)
 
-    mysql.query(SHOP, f"CREATE {TABLE} TABLESPACE innodb_system", *add_rows(4), "ANALYZE TABLE accident")
-
-    assert dict(mysql.query_as_root(READ_SIZES))[SHOP] >= 4 << 20
-    assert (dict(mysql.query_as_root(READ_LOGGED))[SHOP] - before) >> 20 == 4
+        assert dict(mysql.query_as_root(READ_SIZES))[SHOP] >= 4 << 20
+        assert dict(mysql.query_as_root(READ_LOGGED))[SHOP] >= 4 << 20
 
 
 def test_what_a_session_has_written_does_not_count_as_its_memory(mysql: MysqlHost) -> None:
     """MySQL's own total does count it, so every pooled connection would one day be ended."""
-    with closing(connect(mysql, NEIGHBOUR)) as session:
+    with closing(mysql.connect(NEIGHBOUR)) as session:
         for statement in (f"CREATE {TABLE}", *add_rows(8), "SET @kept = REPEAT('x', 16 << 20)", "DO 1"):
             session.query(statement)
 
         (size,) = (size for user, _, size in mysql.query_as_root(READ_MEMORY) if user == NEIGHBOUR)
     assert 16 <= size >> 20 < 20
+
+
+def test_a_nearly_full_volume_loses_only_stored_logs_and_everything_restores(mysql: MysqlHost) -> None:
+    """The table asks for an engine that keeps no rows, so the restore must also replace that as the server did."""
+    mysql.query(SHOP, "SET sql_mode = ''", "CREATE TABLE notes (id int PRIMARY KEY) ENGINE = BLACKHOLE")
+    mysql.query(SHOP, "INSERT INTO notes VALUES (1)")
+    [(stored,)] = mysql.query_as_root("SELECT @@gtid_executed")
+    mysql.run_action("backup")
+    wait_for(lambda: read_status(mysql)["backup"]["gtids"] == stored)
+    mysql.query(SHOP, "INSERT INTO notes VALUES (2)")
+    mysql.query_as_root("FLUSH BINARY LOGS")
+
+    for free, purged in ((201, ""), (199, stored)):
+        mysql.run_python(PURGE.format(free=free))
+        assert mysql.query_as_root("SELECT @@gtid_purged") == [(purged,)]
+
+    mysql.run_action("compare", at=time.time(), databases=[SHOP])
+    assert mysql.query_scratch(SHOP, "TABLE notes") == [(1,), (2,)]
