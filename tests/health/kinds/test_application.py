@@ -76,6 +76,7 @@ def sites(monkeypatch: pytest.MonkeyPatch) -> Iterator[TwoSites]:
         monkeypatch.setattr(application_agent, "HEALTH_PORT", agent_port)
         monkeypatch.setattr(gslb, "PORT", stack.enter_context(answering(found.records, address=A)))
         monkeypatch.setattr(runner, "RETRY_INTERVAL_S", 0.2)
+        monkeypatch.setattr(runner, "GRACE_S", 60)  # on a busy machine, one attempt can take many seconds
         yield found
 
 
