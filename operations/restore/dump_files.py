@@ -94,16 +94,19 @@ class _StrictTarInfo(tarfile.TarInfo):
     """By default, a missing or damaged header ends the archive silently, and an extended one may have any size."""
 
     @classmethod
-    def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> Self:
+    def fromtarfile(cls, archive: tarfile.TarFile) -> Self:
         try:
-            entry = super().frombuf(buf, encoding, errors)
+            return super().fromtarfile(archive)
+        except tarfile.EOFHeaderError:  # type: ignore[attr-defined]  # the archive's regular end
+            raise
         except tarfile.HeaderError as error:
-            if buf == bytes(tarfile.BLOCKSIZE):
-                raise
             raise tarfile.ReadError(error) from error
-        if not entry.isfile() and entry.size > CHUNK_BYTES:
+
+    def _proc_member(self, archive: tarfile.TarFile) -> Any:
+        """Check a header before its data is read. Patched versions of Python no longer call `frombuf` for that."""
+        if not self.isfile() and self.size > CHUNK_BYTES:
             raise tarfile.ReadError("oversized header")
-        return entry
+        return super()._proc_member(archive)  # type: ignore[misc]  # tarfile's hook for subclasses has no annotation
 
 
 class DumpFile:
