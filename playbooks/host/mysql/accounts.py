@@ -73,8 +73,12 @@ def lock_account(server: Server, user: str) -> None:
 
 def end_sessions(server: Server, user: str) -> None:
     for (session,) in server.run("SELECT id FROM performance_schema.processlist WHERE user = %s", user):
-        with suppress(pymysql.Error):  # it may have ended by itself
-            server.run("KILL %s", session)
+        end_session(server, session)
+
+
+def end_session(server: Server, session: int) -> None:
+    with suppress(pymysql.Error):  # it may have ended by itself
+        server.run("KILL %s", session)
 
 
 def read_sizes(server: Server) -> dict[str, int]:

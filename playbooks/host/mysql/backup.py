@@ -234,6 +234,11 @@ def store_logs(settings: Settings) -> list[Snapshot]:
         return snapshots
 
 
+def read_previous_gtids(server: Server, log: str) -> str:
+    """Return the transactions that were logged before a binary log, which its second event lists."""
+    return str(server.run("SHOW BINLOG EVENTS IN %s LIMIT 1, 1", log)[0][-1])
+
+
 def _link_logs(server: Server, folder: Path) -> tuple[float, str, str]:
     """Close the current log, and link all logs into a folder, where no purge removes them while restic reads.
 
@@ -242,7 +247,7 @@ def _link_logs(server: Server, folder: Path) -> tuple[float, str, str]:
     at = time.time()
     server.run("FLUSH BINARY LOGS")
     *closed, current = (row[0] for row in server.run("SHOW BINARY LOGS"))
-    logged = server.run("SHOW BINLOG EVENTS IN %s LIMIT 1, 1", current)[0][-1]  # the event Previous_gtids
+    logged = read_previous_gtids(server, current)
     folder.mkdir()
     for name in closed:
         with suppress(FileNotFoundError):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 
+from playbooks.host.mysql.backup import read_previous_gtids
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.member import ask_agents
 from playbooks.host.mysql.server import Server
@@ -28,7 +29,7 @@ def purge_stored_logs(server: Server, settings: Settings) -> None:
         return
     stored = ",".join(one.backup.get("gtids", "") for one in ask_agents(settings.members).values())
     for name, *_ in server.run("SHOW BINARY LOGS")[1:]:
-        earlier = server.run("SHOW BINLOG EVENTS IN %s LIMIT 1, 1", name)[0][-1]
+        earlier = read_previous_gtids(server, name)
         is_needed = settings.backup and subtract_gtids(earlier, stored)
         if is_needed or shutil.disk_usage(HOME).free > size * WANTED_FREE_SHARE:
             return

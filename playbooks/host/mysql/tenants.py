@@ -6,11 +6,9 @@ import shutil
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from typing import Any, NamedTuple
 
-import pymysql
-
+from playbooks.host.mysql.accounts import end_session
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import HOME, Settings
 
@@ -104,8 +102,7 @@ class TenantWatch:
                 must_end = sessions and not self._server.run(READ_EXEMPT, owner)
                 self._record(owner, resource, "ended" if must_end else "reported")
                 for session in sessions if must_end else ():
-                    with suppress(pymysql.Error):  # it may have ended by itself
-                        self._server.run("KILL %s", session)
+                    end_session(self._server, session)
         now = time.monotonic()
         self._prepared_since = {
             one: self._prepared_since.get(one, now) for one in self._server.run("XA RECOVER CONVERT XID")
