@@ -42,7 +42,7 @@ def declares_cloud(file: Path) -> bool:
 
 
 def _is_part(file: Path) -> bool:
-    """Return whether a file continues a topology. If in doubt it does, because omitting a part would delete things."""
+    """Return whether a file continues a topology. An ambiguous one does, as omitting it could delete resources."""
     text = _read_text(file)
     keys = set(_TOP_LEVEL_KEY.findall(text))
     if "cloud" in keys or not (own := keys & _PART_KEYS):

@@ -1,6 +1,6 @@
 """Loads a department's pg_dump file into a staging database, and on request swaps that with the application's.
 
-The dump runs before anybody has approved it. Its login is therefore not even a member of the application's role, which
+The dump runs before it has been approved. Its login is therefore not even a member of the application's role, which
 could drop the live database. The application gets the objects afterwards.
 """
 

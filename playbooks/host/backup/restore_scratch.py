@@ -35,7 +35,7 @@ RESERVE = 1 << 30
 RESERVE_PERCENT = 6
 """The percentage of the volume that a temporary restored copy leaves free; the object store refuses uploads at 5%."""
 ARRIVAL_SECONDS = 60
-# What pg_dump --create would write, for a database of another name. Each item of a list setting is quoted anew,
+# What pg_dump --create would write, for a database of another name. Each item of a list setting is quoted again,
 # because SET ... FROM CURRENT stores the owner's text as it is.
 DEFINITION = """
 WITH d AS (SELECT *, {staging}::text AS new, coalesce(to_json(p) ->> 'datlocale', to_json(p) ->> 'daticulocale') AS icu

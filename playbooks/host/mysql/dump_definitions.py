@@ -74,7 +74,7 @@ class ParsedStatement:
         return text[1:-1].replace(mark * 2, mark) if mark in QUOTES else text
 
     def list_local_names(self) -> set[str]:
-        """Return the names that may be a table or an alias where they stand before a dot."""
+        """Return the names that may be a table or an alias when they precede a dot."""
         places = (at for at in range(len(self.tokens)) if self[at + 1] != "." and self[at] != "'")
         return {"new", "old", *(self.read_name(at).lower() for at in places)}
 

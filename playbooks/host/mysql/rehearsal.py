@@ -20,7 +20,7 @@ from playbooks.host.mysql.settings import Settings
 MAX_LOAD_BYTES = 256 << 20
 """The trial load is replicated and logged, so above this total it takes only the first rows of each table."""
 ATTEMPTS_PER_TRANSACTION = 50
-"""After each such number of attempts, a view may have one more transaction in doubt."""
+"""After each such number of attempts, one more transaction of unknown visibility is accepted."""
 
 
 def rehearse(settings: Settings, databases: list[str]) -> dict[str, Any]:
