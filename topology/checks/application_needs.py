@@ -35,6 +35,10 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "history_gb": ("bucket", "folder"),
     "extensions": ("database",),
     "memory_mb": ("cache",),
+    "keyspace_events": ("cache",),
+    "sql_files": ("database",),
+    "generated_keys": ("database",),
+    "length": ("secret",),
     "name": ("database", "bucket", "folder", "cache", "secret"),
 }
 _SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared

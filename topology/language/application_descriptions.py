@@ -139,6 +139,24 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The PostgreSQL extensions to create in `database`. Their packages are installed too.",
             "要在 `database` 中创建的 PostgreSQL 扩展；其软件包一并安装。",
         ),
+        "sql_files": Text(
+            "SQL files on the hosts of a managed application. Each runs once in `database`, in this order, before "
+            "the `migrate` hook.",
+            "托管应用主机上的 SQL 文件；每个文件在 `migrate` 钩子之前按顺序在 `database` 中只执行一次。",
+        ),
+        "generated_keys": Text(
+            "Whether a new MySQL table without a primary key gets an invisible one. Turn it off for migrations that "
+            "add or drop a primary key in a separate statement.",
+            "没有主键的新建 MySQL 表是否自动获得不可见主键；若迁移脚本用单独的语句添加或删除主键，请将其关闭。",
+        ),
+        "keyspace_events": Text(
+            "The events that a `cache` publishes, as for Redis's `notify-keyspace-events`. Spring Session needs `Egx`.",
+            "`cache` 发布的事件，格式同 Redis 的 `notify-keyspace-events`；Spring Session 需要 `Egx`。",
+        ),
+        "length": Text(
+            "The number of letters and digits in a generated `secret`; default: 64 hexadecimal digits.",
+            "生成的 `secret` 所含字母与数字的个数，默认为 64 位十六进制数字。",
+        ),
         "name": Text(
             "The name of the database, S3 account or secret; default: DEPARTMENT_APPLICATION_NEED. "
             "Set it to the old name to keep the data after renaming the need.",
@@ -229,6 +247,10 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "command": Text(
             "A program and its arguments, run without a shell on a host of a managed application.",
             "在托管应用的主机上执行的程序及其参数，不经过 shell。",
+        ),
+        "cache": Text(
+            "In a login step, a key to read from the application's first cache, such as the answer to a CAPTCHA.",
+            "在登录步骤中，从应用的第一个缓存读取的键，如验证码的答案。",
         ),
         "headers": Text("Headers for this HTTP request.", "本次 HTTP 请求的请求头。"),
         "body": Text("The request body, as text.", "文本形式的请求体。"),

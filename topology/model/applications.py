@@ -33,6 +33,7 @@ DownloadUrl = Annotated[str, StringConstraints(pattern=r"^https?://[!-~]{1,500}$
 Checksum = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
 FormValue = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{0,1000}$")]
 MediaType = Annotated[str, StringConstraints(pattern=r"^[a-z]{1,30}/[A-Za-z0-9.+-]{1,100}$")]
+KeyspaceEvents = Annotated[str, StringConstraints(pattern=r"^[KE]{1,2}[Ag$lshzxetmn]{1,12}$")]
 ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
 
 
@@ -57,6 +58,10 @@ class Need(Strict):
     memory_mb: Annotated[int, Field(ge=16, le=1_000_000, strict=True)] = 256
     extensions: Annotated[tuple[Extension, ...], Field(max_length=20)] = ()
     name: StorageName | None = None
+    sql_files: Annotated[tuple[AbsolutePath, ...], Field(max_length=100)] = ()
+    generated_keys: Annotated[bool, Field(strict=True)] = True
+    keyspace_events: KeyspaceEvents | None = None
+    length: Annotated[int, Field(ge=8, le=1024, strict=True)] | None = None
 
     @property
     def service(self) -> str | None:
@@ -131,8 +136,8 @@ class ProbeUpload(Strict):
 class ProbeStep(Strict):
     """One HTTP request, SQL statement or command of an application's probe. `{name}` is replaced by a variable.
 
-    Exactly one of `get`, `post`, `put`, `patch`, `delete`, `sql` and `command` is set. `keep` saves values for later
-    steps: it maps a variable name to a location in the response.
+    Exactly one of `get`, `post`, `put`, `patch`, `delete`, `sql`, `command` and `cache` is set. `keep` saves values
+    for later steps: it maps a variable name to a location in the response.
     """
 
     get: UrlPath | None = None
@@ -142,6 +147,7 @@ class ProbeStep(Strict):
     delete: UrlPath | None = None
     sql: ProbeText | None = None
     command: CommandLine | None = None
+    cache: SingleLine | None = None
     headers: Mapping[HeaderName, SingleLine] = {}
     body: ProbeText | None = None
     json_body: JsonValue = None
