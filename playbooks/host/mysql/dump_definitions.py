@@ -188,7 +188,7 @@ def adapt_database(sql: ParsedStatement) -> bool:
         kept.update(range(at - (sql[at] == "SET"), sql.find_value(at) + 1))
     sql.remove(set(range(2, len(sql.tokens))) - kept)
     sql.replace(0, "ALTER")
-    sql.replace(1, "DATABASE")
+    sql.replace(1, "DATABASE DEFAULT")  # a leading CHARSET would be read as the name
     return bool(kept)
 
 
