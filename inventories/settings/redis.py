@@ -22,7 +22,11 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "redis_members": [member.address for member in members],
         "redis_caches": [
-            {"name": need.storage_name, "port": compute_port(need), "memory_mb": need.spec.memory_mb}
+            {
+                "name": need.storage_name,
+                "port": compute_port(need),
+                **need.spec.model_dump(include={"memory_mb", "keyspace_events"}, exclude_none=True),
+            }
             for _, need in caches
         ],
         "redis_databases": [one.address for name in databases for one in registry.of_service(name, host.site)],

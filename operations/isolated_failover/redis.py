@@ -16,6 +16,7 @@ port {port}
 save ""
 maxmemory {memory_mb}mb
 maxmemory-policy volatile-lru
+notify-keyspace-events "{events}"
 user default on >{password} ~* &* +@all -@admin
 """
 
@@ -25,5 +26,6 @@ def start_cache(need: ResolvedNeed, copy: PlannedTestServer, roles: RoleRunner) 
     passwords = roles.credentials.passwords
     variables = build_application_variables(roles.inventory.registry, roles.plan, copy, passwords)
     port = next(one["port"] for one in variables["application_needs"] if one["key"] == need.key)
-    text = SETTINGS.format(port=port, memory_mb=need.spec.memory_mb, password=passwords[need.secret_name])
+    events, password = need.spec.keyspace_events or "", passwords[need.secret_name]
+    text = SETTINGS.format(port=port, memory_mb=need.spec.memory_mb, events=events, password=password)
     roles.hosts.runner.run(copy.name, ("sh", "-c", START, f"cache-{need.storage_name}"), TIMEOUT_S, text)

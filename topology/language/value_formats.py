@@ -48,6 +48,10 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
         ),
     ),
     (
+        applications.KeyspaceEvents,
+        Text("write K, E or both, then Redis's event classes, such as Egx", "请先写 K、E 或两者，再写事件类别，如 Egx"),
+    ),
+    (
         applications.PackageName,
         Text("write a Debian package name without a version, such as puma", "请写不带版本的 Debian 软件包名，如 puma"),
     ),

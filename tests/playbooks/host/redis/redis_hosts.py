@@ -119,7 +119,9 @@ def wait_for_primary(hosts: list[RedisHost], cache: str) -> RedisHost:
 
 
 def _derive_variables() -> dict[str, dict[str, Any]]:
-    data = build_topology(needs={name: {"cache": "caches", "name": name, "memory_mb": 64} for name in CACHES})
+    needs = {name: {"cache": "caches", "name": name, "memory_mb": 64} for name in CACHES}
+    needs[SESSIONS]["keyspace_events"] = "Egx"
+    data = build_topology(needs=needs)
     data["services"]["caches"] = clouds.service("redis")
     variables = derive_inventory(clouds.hosts(data)).variables
     names = (f"caches-{site}-1" for site in ("east", "west", "far"))

@@ -84,6 +84,15 @@ def test_an_application_can_use_every_channel_but_sentinel_s(hosts) -> None:
             primary.query(SESSIONS, *command)
 
 
+def test_only_a_cache_that_asks_for_keyspace_events_has_them(hosts) -> None:
+    """A replica has them too, because it may be elected."""
+    for one in hosts:
+        for cache, events in ((SESSIONS, "Egx"), (QUEUE, "")):
+            login = ("--user", "govcloud", "--pass", PASSWORDS[f"govcloud/{cache}"])
+            _, found = one.run_client(one.ports[cache], *login, "CONFIG", "GET", "notify-keyspace-events")
+            assert set(found) == set(events)
+
+
 def test_a_flush_on_every_host_empties_only_that_cache(hosts) -> None:
     """A restore runs it without knowing which host has the primary."""
     for cache in CACHES:
