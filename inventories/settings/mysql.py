@@ -61,6 +61,7 @@ def _list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]
             "user": mysql.name_account(need.storage_name),
             "connections": need.spec.connections + AGENT_CONNECTIONS * len(registry.of_service(need.application)),
             "size_mb": need.spec.size_gb and need.spec.size_gb * MIB_PER_GIB,
+            "generated_keys": need.spec.generated_keys,
         }
         for need in list_needs_of_service(registry.cloud, service)
     ]

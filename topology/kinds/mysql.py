@@ -91,7 +91,17 @@ def _find_missing_build(cloud: Cloud) -> Iterator[Problem]:
             yield Problem(("services", name), message, fix)
 
 
+def _find_misplaced_key_options(cloud: Cloud) -> Iterator[Problem]:
+    for application in list_applications(cloud):
+        for need in application.list_needs("database"):
+            if not need.spec.generated_keys and need.service not in cloud.of_kind(NAME):
+                message = Text("only MySQL generates primary keys", "只有 MySQL 会自动生成主键")
+                fix = Text("remove generated_keys", "请删除 generated_keys")
+                yield Problem((*application.path, "needs", need.key, "generated_keys"), message, fix)
+
+
 def _find_unsupported_uses(cloud: Cloud) -> Iterator[Problem]:
+    yield from _find_misplaced_key_options(cloud)
     if not (services := cloud.of_kind(NAME)):
         return
     fix = Text("use a service of kind postgresql", "请改用 postgresql 类型的服务")
@@ -217,8 +227,9 @@ KIND = ServiceKindSpec(
             ValidationRule(
                 "T376",
                 Text(
-                    "A MySQL database has no data flows, waves or extensions, and no reserved name.",
-                    "MySQL 数据库不支持数据流、迁移批次与扩展，也不得使用保留名称。",
+                    "A MySQL database has no data flows, waves, extensions or reserved name; "
+                    "no other database has generated keys.",
+                    "MySQL 数据库不支持数据流、迁移批次与扩展，也不得使用保留名称；其他数据库不会自动生成主键。",
                 ),
             ),
             _find_unsupported_uses,

@@ -19,14 +19,24 @@ PRIVILEGES = (
     f"{GROWING}, SELECT, UPDATE, DELETE, DROP, ALTER, REFERENCES, CREATE TEMPORARY TABLES, LOCK TABLES, EXECUTE, "
     "CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, TRIGGER"
 )
+# The privilege to set this variable would also let an account write without the binary log.
+NO_GENERATED_KEYS = "sys.govcloud_no_generated_keys"
+CREATE_PROCEDURE = f"""CREATE PROCEDURE IF NOT EXISTS {NO_GENERATED_KEYS}() SQL SECURITY DEFINER
+    SET SESSION sql_generate_invisible_primary_key = OFF"""
+# A plain CALL would refuse the login of every account that may not run the procedure.
+SESSION_START = f"""SET @govcloud = IF(CURRENT_USER() IN ({{accounts}}), 'CALL {NO_GENERATED_KEYS}()', 'DO 0');
+    PREPARE govcloud FROM @govcloud; EXECUTE govcloud; DEALLOCATE PREPARE govcloud"""
 READ_ACCOUNTS = """SELECT user, attribute->>'$.govcloud', account_locked = 'Y'
     FROM information_schema.user_attributes JOIN mysql.user USING (user, host) WHERE attribute->>'$.govcloud' <> ''"""
 # The copy that an ALTER TABLE is making does not count. A table in the system tablespace has no file of its own.
+# The view innodb_tables would name those tables, but it waits for every ALTER TABLE on the server.
 READ_SIZES = """SELECT SUBSTRING_INDEX(name, '/', 1), SUM(size) FROM (
-    SELECT name, file_size AS size FROM information_schema.innodb_tablespaces
-    UNION ALL SELECT name, (clustered_index_size + sum_of_other_index_sizes) * @@innodb_page_size
-    FROM information_schema.innodb_tables JOIN mysql.innodb_table_stats ON name = CONCAT(database_name, '/', table_name)
-    WHERE space = 0) AS parts WHERE name NOT LIKE '%/#sql%' GROUP BY 1"""
+    SELECT name, COALESCE(MAX(file), MAX(estimate)) AS size FROM (
+        SELECT name COLLATE utf8mb3_bin AS name, file_size AS file, NULL AS estimate
+        FROM information_schema.innodb_tablespaces
+        UNION ALL SELECT CONCAT(database_name, '/', table_name), NULL,
+        (clustered_index_size + sum_of_other_index_sizes) * @@innodb_page_size FROM mysql.innodb_table_stats
+    ) AS found GROUP BY name) AS parts WHERE name NOT LIKE '%/#sql%' GROUP BY 1"""
 READ_UNWRITABLE = """SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables
     WHERE table_type = 'BASE TABLE' AND table_schema NOT IN ('mysql', 'sys', 'performance_schema')
     AND (engine <> 'InnoDB' OR (table_schema, table_name) NOT IN
@@ -49,13 +59,17 @@ def apply_accounts(server: Server, settings: Settings) -> bool:
     schemas, is_changed = {name for (name,) in server.run("SHOW DATABASES")}, False
     for database in settings.databases:
         password = settings.passwords[database.name]
-        digest = sha256(json.dumps([database.name, database.connections, password, PRIVILEGES]).encode()).hexdigest()
+        inputs = [database.name, database.connections, database.generated_keys, password, PRIVILEGES]
+        digest = sha256(json.dumps(inputs).encode()).hexdigest()
         if found.pop(database.user, None) == (digest, False) and database.name in schemas:
             continue
         is_changed = True
         server.run(f"CREATE DATABASE IF NOT EXISTS {quote(database.name)}")
         server.run("CREATE USER IF NOT EXISTS %s ACCOUNT LOCK", database.user)
         server.run(f"GRANT {PRIVILEGES} ON {quote(database.name)}.* TO %s", database.user)
+        if not database.generated_keys:
+            server.run(CREATE_PROCEDURE)
+            server.run(f"GRANT EXECUTE ON PROCEDURE {NO_GENERATED_KEYS} TO %s", database.user)
         server.run(
             "ALTER USER %s IDENTIFIED BY %s REQUIRE SSL WITH MAX_USER_CONNECTIONS %s ACCOUNT UNLOCK ATTRIBUTE %s",
             *(database.user, password, database.connections, json.dumps({"govcloud": digest})),
@@ -63,7 +77,14 @@ def apply_accounts(server: Server, settings: Settings) -> bool:
     for user in (user for user, (_, is_locked) in found.items() if not is_locked):
         is_changed = True
         lock_account(server, user)
+    set_session_start(server, settings)
     return is_changed
+
+
+def set_session_start(server: Server, settings: Settings) -> None:
+    """Turn generated keys off in the new sessions of the accounts that ask for it. This setting is not replicated."""
+    accounts = ", ".join(f"'{one.user}@%'" for one in settings.databases if not one.generated_keys)
+    server.run("SET GLOBAL init_connect = %s", accounts and SESSION_START.format(accounts=accounts))
 
 
 def lock_account(server: Server, user: str) -> None:

@@ -92,6 +92,8 @@ class Agent:
             own = replace(own, **fields)
             records.record_group(own)
             is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
+            if is_serving and not is_open:
+                accounts.set_session_start(self._reader, self._settings)
             if is_serving != is_open:
                 self._reader.run("SET GLOBAL offline_mode = %s", int(not is_serving))
                 print("serving clients" if is_serving else "closed to clients", flush=True)

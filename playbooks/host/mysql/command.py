@@ -25,6 +25,7 @@ from playbooks.host.mysql import accounts, copies, group, install, member, recor
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, write_record
+from playbooks.host.mysql.time_zones import load_time_zones
 from playbooks.host.systemd import systemctl
 
 IDLE_TIMEOUT_S = 180
@@ -65,11 +66,11 @@ def show_status(settings: Settings) -> dict[str, Any]:
 
 
 def apply_accounts(settings: Settings) -> bool:
-    """Wait until this member is in a group that serves. The primary then applies the databases and accounts."""
+    """Wait until this member is in a group that serves. The primary then applies the time zones and accounts."""
     if not _wait_for(settings, lambda found: _describe_absent(found, [settings.name]))[settings.name].is_serving:
         return False
     with Server() as server:
-        return accounts.apply_accounts(server, settings)
+        return load_time_zones(server) | accounts.apply_accounts(server, settings)
 
 
 def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:

@@ -15,6 +15,7 @@ from playbooks.host.mysql.install import initialize_directory
 from playbooks.host.mysql.scratch import SCRATCH_DATA, SCRATCH_SOCKET, create_folder, start_scratch
 from playbooks.host.mysql.server import Server, quote
 from playbooks.host.mysql.settings import Database, Settings
+from playbooks.host.mysql.time_zones import load_time_zones
 
 
 def load_dump(settings: Settings, database: Database, chunks: Iterable[bytes]) -> Findings:
@@ -24,6 +25,8 @@ def load_dump(settings: Settings, database: Database, chunks: Iterable[bytes]) -
     create_folder()
     initialize_directory(SCRATCH_DATA, settings)
     start_scratch(settings)
+    with Server(SCRATCH_SOCKET) as scratch:
+        load_time_zones(scratch)
     return run_dump(SCRATCH_SOCKET, database, chunks, time_zone, sql_mode)
 
 

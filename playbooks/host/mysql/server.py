@@ -38,6 +38,8 @@ class Server:
                 charset="utf8mb4",
                 autocommit=True,
                 read_timeout=self._timeout,
+                # The server would keep a connection that waits for a lock after this side has given up.
+                init_command=f"SET lock_wait_timeout = {self._timeout:.0f}" if self._timeout else None,
             )
         with self._connection.cursor() as cursor:
             cursor.execute(statement, values or None)

@@ -39,6 +39,7 @@ class Database:
     user: str
     connections: int
     size_mb: int | None
+    generated_keys: bool = True
 
 
 @dataclass(frozen=True)

@@ -1,3 +1,3 @@
 ---
 only_with: mysql
-debian: [python3-pymysql, restic, xz-utils, zstd]
+debian: [python3-pymysql, restic, tzdata, xz-utils, zstd]

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import time
-from contextlib import closing
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, nullcontext
 from functools import partial
+from types import SimpleNamespace
 
 import pymysql
 import pytest
 
-from playbooks.host.mysql.accounts import READ_SIZES
+from playbooks.host.mysql import tenants
+from playbooks.host.mysql.accounts import READ_SIZES, READ_UNWRITABLE
+from playbooks.host.mysql.server import Server
+from playbooks.host.mysql.settings import DATA, SOCKET
 from playbooks.host.mysql.tenants import READ_LOGGED, READ_MEMORY, Overuse, judge_amounts
 from tests.lab.mysql_accidents import ACCIDENTS, OTHER_ENGINE, TABLE, add_rows
 from tests.playbooks.host.local_hosts import wait_for
@@ -112,3 +117,74 @@ def test_a_nearly_full_volume_loses_only_stored_logs_and_everything_restores(mys
 
     mysql.run_action("compare", at=time.time(), databases=[SHOP])
     assert mysql.query_scratch(SHOP, "TABLE notes") == [(1,), (2,)]
+
+
+@pytest.fixture
+def watch(mysql: MysqlHost):
+    """A second watch in this process, whose limits a test can lower."""
+    declared = SimpleNamespace(databases=[SimpleNamespace(user=name) for name in (SHOP, NEIGHBOUR)])
+    with Server(mysql.host.locate_file(SOCKET)) as server:
+        yield tenants.TenantWatch(server, declared)
+
+
+def list_findings(watch: tenants.TenantWatch) -> set[tuple[str, str, str]]:
+    watch.check()
+    return {(one["owner"], one["resource"], one["action"]) for one in watch.list_recent()}
+
+
+LOW_LIMITS = {
+    "temporary-tables": ([f"CREATE TEMPORARY {TABLE}", *add_rows(8)], {}),
+    "transaction": (["BEGIN", *add_rows(1)], {"REPORTED_TRANSACTION_S": 0, "MAX_IDLE_TRANSACTION_S": -1}),
+    "logs": (add_rows(1), {"REPORTED_LOG_BYTES_PER_S": 1, "MIN_S_TO_FULL_VOLUME": 10_000}),
+}
+
+
+@pytest.mark.parametrize("resource", LOW_LIMITS)
+@pytest.mark.parametrize(("exemption", "action"), [('"off"', "reported"), ("null", "ended")])
+def test_a_session_above_a_limit_ends_unless_exempt(mysql, watch, monkeypatch, resource, exemption, action) -> None:
+    """The neighbour's session stays in both cases."""
+    statements, limits = LOW_LIMITS[resource]
+    monkeypatch.setattr(tenants, "shutil", SimpleNamespace(disk_usage=lambda _: (100 << 20, 0, 5 << 20)))
+    for name, value in limits.items():
+        monkeypatch.setattr(tenants, name, value)
+    exempt = f"""ALTER USER {SHOP} ATTRIBUTE '{{"watch": %s}}'"""
+    with closing(mysql.connect(SHOP)) as offender, closing(mysql.connect(NEIGHBOUR)) as neighbour:
+        offender.query(f"CREATE {TABLE}")
+        assert list_findings(watch) == set()
+        for statement in statements:
+            offender.query(statement)
+        mysql.query_as_root(exempt % exemption)
+        findings = list_findings(watch)
+        mysql.query_as_root(exempt % "null")
+
+        assert findings == {(SHOP, resource, action)}
+        neighbour.query("DO 1")
+        with pytest.raises(pymysql.Error) if action == "ended" else nullcontext():
+            offender.query("DO 1")
+
+
+def test_an_abandoned_xa_transaction_is_reported_and_kept(mysql, watch, monkeypatch) -> None:
+    """Only its coordinator knows whether it should commit."""
+    monkeypatch.setattr(tenants, "shutil", SimpleNamespace(disk_usage=lambda _: (1 << 40, 0, 1 << 40)))
+    monkeypatch.setattr(tenants, "REPORTED_TRANSACTION_S", 0)
+    mysql.query(SHOP, f"CREATE {TABLE}", "XA START 'x'", *add_rows(1), "XA END 'x'", "XA PREPARE 'x'")
+
+    first, second = list_findings(watch), list_findings(watch)
+
+    assert mysql.query(SHOP, "XA COMMIT 'x'", "SELECT COUNT(*) FROM accident") == [(1,)]
+    assert (first, second) == (set(), {("?", "xa", "reported")})
+
+
+def test_a_copying_alter_is_named_and_its_copy_does_not_count(mysql: MysqlHost) -> None:
+    """An open transaction holds it up after it has made the copy. The agent's upkeep must not wait for it."""
+    awkward = "CREATE TABLE `泉州-A` (id int PRIMARY KEY) PARTITION BY HASH (id) (PARTITION `东`, PARTITION West)"
+    mysql.query(SHOP, awkward, f"CREATE {TABLE}", *add_rows(4))
+    size = sum(file.stat().st_size for file in mysql.host.locate_file(DATA / SHOP).iterdir())
+    copy = f"SELECT 1 FROM information_schema.innodb_tablespaces WHERE name LIKE '{SHOP}/#sql%' AND file_size > 4e6"
+    with ThreadPoolExecutor() as pool, closing(mysql.connect(SHOP, autocommit=False)) as reader:
+        reader.query("SELECT id FROM accident")
+        alter = pool.submit(mysql.query, SHOP, "ALTER TABLE accident MODIFY counter bigint")
+        wait_for(lambda: mysql.query_as_root(copy) and f"{SHOP}.accident" in read_status(mysql)["locked_table"])
+
+        assert dict(mysql.query_as_root("SET lock_wait_timeout = 1", READ_UNWRITABLE, READ_SIZES))[SHOP] == size
+    alter.result()
