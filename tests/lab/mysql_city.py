@@ -112,9 +112,9 @@ class Ledger:
 
 
 @contextmanager
-def keep_writing(city: ApplicationCity) -> Iterator[Ledger]:
-    """Write up to 20 rows a second through each site's proxy."""
-    query(city, ARCHIVE, "CREATE TABLE IF NOT EXISTS ledger (id char(16) PRIMARY KEY)")
+def keep_writing(city: ApplicationCity, site: int = 0) -> Iterator[Ledger]:
+    """Write up to 20 rows a second through each site's proxy. That of `site` must be up."""
+    query(city, ARCHIVE, "CREATE TABLE IF NOT EXISTS ledger (id char(16) PRIMARY KEY)", site=site)
     values, ledger, stop = city.read_values(ARCHIVE)[0]["db"], Ledger(), Event()
 
     def write(address: str) -> None:
