@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
-from secrets import token_hex
+from secrets import SystemRandom, token_hex
+from string import ascii_lowercase, ascii_uppercase, digits
 from typing import Any
 
 from stacks.passwords import generate_password
@@ -32,7 +33,18 @@ def is_application_secret(name: str) -> bool:
 
 
 def generate_secret(need: ResolvedNeed) -> str:
-    return token_hex(GENERATED_SECRET_BYTES) if need.kind == "secret" else generate_password()
+    if need.kind != "secret":
+        return generate_password()
+    return _generate_alphanumeric(need.spec.length) if need.spec.length else token_hex(GENERATED_SECRET_BYTES)
+
+
+def _generate_alphanumeric(length: int) -> str:
+    """Return a text with both cases and a digit, which password rules ask for. YAML reads it as a string."""
+    kinds = (ascii_lowercase, ascii_uppercase, digits)
+    while True:
+        text = "".join(SystemRandom().choices("".join(kinds), k=length))
+        if text[0].isalpha() and all(set(kind) & set(text) for kind in kinds):
+            return text
 
 
 def generate_missing_secrets(cloud: Cloud, known: Mapping[str, str]) -> dict[str, str]:

@@ -34,6 +34,7 @@ SLOWEST_PATHS = (
     "playbooks/host/database/test_tenant_watch.py",
     "playbooks/host/failover/",
     "playbooks/host/flows/",
+    "playbooks/host/mysql/test_scripts.py",
     "playbooks/host/mysql/test_tenants.py",
     "playbooks/host/object_store/test_folders.py",
     "playbooks/host/object_store/test_restore.py",

@@ -49,6 +49,12 @@ _APPLICATION_FIXES = {
         "correct the application's hook or raise its `timeout`, then deploy again to rerun the hook",
         "请修正该钩子或调大其 `timeout` 后重新部署，届时将再次执行",
     ),
+    "sql": Text(
+        "correct the file or `sql_files`, then deploy again; a file that failed runs again from its first line, and "
+        "MySQL has kept its changes up to its last CREATE, ALTER, DROP or COMMIT",
+        "请修正该文件或 `sql_files` 后重新部署；失败的文件将从第一行重新执行，"
+        "而 MySQL 已保留其最后一条 CREATE、ALTER、DROP 或 COMMIT 为止的更改",
+    ),
     "start": Text(
         "correct the program or raise `start_timeout`, then deploy again; `journalctl -u UNIT` on the host has its log",
         "请修正程序或调大 `start_timeout` 后重新部署；完整日志见该主机上的 `journalctl -u UNIT`",

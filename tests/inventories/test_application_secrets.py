@@ -13,11 +13,15 @@ from pathlib import Path
 import pytest
 
 from inventories.ansible import UNSAFE
+from inventories.application_secrets import generate_missing_secrets
 from inventories.certificates import read_alt_names
 from inventories.credentials import list_secret_strings, refresh_secrets, secret_variables
 from inventories.renewal import advance_renewal, begin_renewal
 from playbooks.controller.failure_hints import sanitize_reason
+from playbooks.host.applications.reporting import InstallFailed
+from playbooks.host.applications.values import build_template_values
 from tests.inventories import application_clouds, clouds
+from tests.playbooks.host.applications import hosts
 
 NOW = datetime.now(UTC)
 HOSTS = application_clouds.hosts()
@@ -119,3 +123,26 @@ def test_application_host_is_a_server_but_no_client_of_the_platform(tmp_path: Pa
 def test_log_certificates_are_the_same_at_every_deployment() -> None:
     """Otherwise each deployment would restart log shipping."""
     assert secret_variables(HOSTS, SECRETS) == secret_variables(HOSTS, SECRETS)
+
+
+def test_a_secret_has_its_length_and_satisfies_password_rules() -> None:
+    """Without a length it stays hexadecimal, because applications decode it."""
+    needs = {"short": {"secret": "generated", "length": 8}, "long": {"secret": "generated"}}
+    cloud = clouds.hosts(hosts.build_topology(needs=needs)).cloud
+
+    drawn = [sorted(generate_missing_secrets(cloud, {}).values(), key=len) for _ in range(50)]
+
+    assert len({short for short, _ in drawn}) == 50
+    for short, long in drawn:
+        assert re.fullmatch(r"(?=.*[a-z])(?=.*[A-Z])(?=.*\d)[A-Za-z][A-Za-z\d]{7} [\da-f]{64}", f"{short} {long}")
+
+
+def test_a_stored_secret_of_another_length_is_kept_and_refused() -> None:
+    """It may be an encryption key."""
+    right, wrong = ({"key": {"secret": "generated", "length": length}} for length in (len(hosts.SECRETS["key"]), 20))
+    stored = generate_missing_secrets(clouds.hosts(hosts.build_topology(needs=right)).cloud, {})
+
+    assert generate_missing_secrets(clouds.hosts(hosts.build_topology(needs=wrong)).cloud, stored) == {}
+    assert build_template_values(hosts.build_settings(needs=right))["key"] == hosts.SECRETS["key"]
+    with pytest.raises(InstallFailed, match="application-secret"):
+        build_template_values(hosts.build_settings(needs=wrong))

@@ -84,6 +84,8 @@ def _find_misplaced_options(_cloud: Cloud, application: DeclaredApplication) -> 
                     f"{option} 对 {kinds[0]} 类型的需求无效",
                 )
                 yield Problem(("needs", key, option), message, Text(f"remove {option}", f"请删除 {option}"))
+        for option, message, fix in _list_unusable_options(application, need):
+            yield Problem(("needs", key, option), message, fix)
         if need.folder and not need.store:
             message = Text(
                 "the folder does not name the object store that holds its files", "该文件夹未指定保存其文件的对象存储"
@@ -92,6 +94,20 @@ def _find_misplaced_options(_cloud: Cloud, application: DeclaredApplication) -> 
                 "add store: SERVICE, a service of kind object-store", "请添加 store: 服务名（object-store 类型）"
             )
             yield Problem(("needs", key), message, fix)
+
+
+def _list_unusable_options(application: DeclaredApplication, need: Need) -> Iterator[tuple[str, Text, Text]]:
+    """Yield the options that suit the kind of a need but not this one, each with its problem and remedy."""
+    if need.length and need.secret == "given":  # noqa: S105 - the kind of the secret, not its value
+        message = Text("length applies only to a generated secret", "length 仅适用于生成的密钥")
+        yield "length", message, Text("remove length", "请删除 length")
+    if need.database and need.sql_files and not application.is_managed:
+        message = Text("sql_files are read on the hosts of a managed application", "sql_files 须从托管应用的主机读取")
+        fix = Text("add a `program`, or use `govcloud app load`", "请添加 `program`，或使用 `govcloud app load`")
+        yield "sql_files", message, fix
+    elif len({PurePosixPath(path).name for path in need.sql_files}) < len(need.sql_files):
+        message = Text("two files have the same name, so only one would run", "两个文件同名，只有一个会被执行")
+        yield "sql_files", message, Text("give each file its own name", "请为每个文件另取名称")
 
 
 def _find_wrong_service_kinds(cloud: Cloud, application: DeclaredApplication) -> Iterator[Problem]:

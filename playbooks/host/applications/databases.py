@@ -13,6 +13,12 @@ from playbooks.host.applications.settings import Need, Settings
 class DatabaseRecords(RecordStore, Protocol):
     def require_primary(self) -> None: ...
 
+    def has_tables(self) -> bool:
+        """Return whether the database has a table of the application."""
+
+    def run_script(self, script: str, name: str, timeout: int) -> None:
+        """Run SQL in a new session, and commit its last transaction with a new record `name`. Raises ScriptFailed."""
+
     def close(self) -> None: ...
 
 

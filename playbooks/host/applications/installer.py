@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import json
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, suppress
 from dataclasses import asdict
 from functools import cached_property, partial
 from hashlib import sha256
+from typing import NamedTuple
 
 from playbooks.host.applications import folders
 from playbooks.host.applications.artifacts import ArtifactInstaller, flush_file_system
 from playbooks.host.applications.checks import find_database_error
-from playbooks.host.applications.databases import open_records
+from playbooks.host.applications.databases import DatabaseRecords, open_records
 from playbooks.host.applications.files import (
     InstallRecord,
     RenderedFile,
@@ -41,6 +43,7 @@ from playbooks.host.applications.settings import (
     Settings,
     compute_digest,
 )
+from playbooks.host.applications.sql_files import SQL_TIMEOUT_S, run_sql_files
 from playbooks.host.applications.unit_files import build_agent_units, build_program_units, job_timer_name
 from playbooks.host.packages import list_missing_packages
 
@@ -49,6 +52,15 @@ LIVE_KEYS = ("upstreams", "peers", "repositories", "certificate", "needs_timeout
 HOOK_SCOPE = "hook"
 DATABASE_TIMEOUT_S = 120
 MOUNT_TIMEOUT_S = 120
+
+
+class PlannedMigration(NamedTuple):
+    """Work that one host does once for each `version`, and records in the database of `need`."""
+
+    need: Need
+    version: str
+    timeout: int
+    run: Callable[[DatabaseRecords], None]
 
 
 class Installer:
@@ -124,15 +136,24 @@ class Installer:
             or bool(list_missing_packages(self.settings.program.packages))
         )
 
+    def _plan_migrations(self) -> Iterator[PlannedMigration]:
+        settings, databases = self.settings, self.settings.list_needs("database")
+        for need in (one for one in databases if one.sql_files):
+            run = partial(run_sql_files, settings=settings, need=need, paths=self._paths)
+            yield PlannedMigration(need, f"sql-{compute_digest(need.sql_files)}", SQL_TIMEOUT_S, run)
+        if hook := settings.program.hooks.get("migrate"):
+            yield PlannedMigration(
+                databases[0], settings.version, hook.timeout, lambda _: self._run_hook("migrate", settings.program.user)
+            )
+
     def _lacks_migration(self) -> bool:
-        """Return whether the database lacks this version's migration, as after a restore to an earlier time."""
-        if "migrate" not in self.settings.program.hooks:
-            return False
-        with closing(open_records(self.settings, MIGRATIONS_TABLE)) as store:
-            try:
-                return not is_migrated(store.read(), self.settings.version)
-            except DatabaseUnavailable:
-                return False
+        """Return whether a database lacks a migration, as after a restore to an earlier time."""
+        with suppress(DatabaseUnavailable):
+            for planned in self._plan_migrations():
+                with closing(open_records(self.settings, MIGRATIONS_TABLE, planned.need)) as store:
+                    if not is_migrated(store.read(), planned.version):
+                        return True
+        return False
 
     def _retire_units(self) -> None:
         """Stop the installed timers, and unmount the folders so that packages and artifacts can change them."""
@@ -192,17 +213,16 @@ class Installer:
             folders.import_local_files(path, bucket)
 
     def _migrate(self) -> None:
-        hook = self.settings.program.hooks.get("migrate")
-        if hook is None:
+        if not (migrations := list(self._plan_migrations())):
             return
         for need in self.settings.list_needs("database"):
             if error := wait_with_progress(partial(find_database_error, self.settings, need), DATABASE_TIMEOUT_S, 1):
                 raise InstallFailed("needs", f"The database {need.name} does not accept a login: {error}")
-        with closing(open_records(self.settings, MIGRATIONS_TABLE)) as store:
-            host, version = self.settings.instance.host, self.settings.version
-            delay = DR_DELAY_S if self.settings.instance.is_dr else 0
-            migration = Migration(store, version, host, self._deployment, hook.timeout, DATABASE_TIMEOUT_S, delay)
-            migration.run(lambda: self._run_hook("migrate", self.settings.program.user))
+        host, delay = self.settings.instance.host, DR_DELAY_S if self.settings.instance.is_dr else 0
+        for need, version, timeout, run in migrations:
+            with closing(open_records(self.settings, MIGRATIONS_TABLE, need)) as store:
+                migration = Migration(store, version, host, self._deployment, timeout, DATABASE_TIMEOUT_S, delay)
+                migration.run(partial(run, store))
 
     def _run_hook(self, name: str, user: str) -> None:
         hook, secrets, shown = self.settings.program.hooks[name], self.settings.secrets.values(), set[float]()

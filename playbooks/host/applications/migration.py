@@ -1,4 +1,4 @@
-"""Runs an application's `migrate` hook once per program version, on only one host at a time."""
+"""Runs each version of an application's migration once, on only one host at a time."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class Migration:
         value = snapshot.find(MIGRATION).value
         running, failed = value.get("running"), value.get("failed")
         if failed and (failed["version"], failed["deployment"]) == (self.version, self.deployment):
-            raise InstallFailed("stopped", f"The migrate hook failed on {failed['host']}.")
+            raise InstallFailed("stopped", f"The migration failed on {failed['host']}.")
         if running != self._seen[0]:
             self._seen = (running, time.monotonic())
         is_other = running and running["host"] != self.host

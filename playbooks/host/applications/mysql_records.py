@@ -10,8 +10,16 @@ from typing import Any
 
 import pymysql
 
-from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable, Record, Snapshot
+from playbooks.host.applications.records import (
+    TIMEOUT_S,
+    DatabaseUnavailable,
+    Record,
+    ScriptFailed,
+    Snapshot,
+    limit_wait,
+)
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, Need
+from playbooks.host.mysql.scripts import run_statements
 
 NO_SUCH_TABLE = 1146
 # The epoch is the group's name. A failover loses no write. A restart of the group may, and always changes the name.
@@ -23,13 +31,16 @@ UPDATE = """UPDATE {table} SET token = %(token)s, epoch = %(epoch)s, value = %(v
     WHERE name = %(name)s AND token = %(expected)s AND @@group_replication_group_name = %(epoch)s"""
 CREATE = """CREATE TABLE IF NOT EXISTS {table} (name varchar(200) PRIMARY KEY, token text NOT NULL,
     epoch text NOT NULL, value text NOT NULL) ENGINE = InnoDB COLLATE utf8mb4_bin"""
+FIND_TABLE = """SELECT 1 FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND LEFT(table_name, 9) <> 'govcloud_' LIMIT 1"""
 
 
 class MysqlRecords:
     """Reads and writes an application's coordination records over one persistent connection."""
 
     def __init__(self, need: Need, password: str, table: str) -> None:
-        self._login = {"port": need.port, "database": need.name, "user": need.user, "password": password}
+        self._login: dict[str, Any] = {"host": LOOPBACK, "port": need.port, "ssl": {"ca": CA_FILE}}
+        self._login |= {"database": need.name, "user": need.user, "password": password}
         self._table = f"govcloud_{table}"
         self._connection: Any = None
 
@@ -61,6 +72,21 @@ class MysqlRecords:
         with self._use_cursor() as cursor:
             cursor.execute("SELECT 1")
 
+    def has_tables(self) -> bool:
+        with self._use_cursor() as cursor:
+            return bool(cursor.execute(FIND_TABLE))
+
+    def run_script(self, script: str, name: str, timeout: int) -> None:
+        try:
+            connection: Any = pymysql.connect(**self._login, charset="utf8mb4", read_timeout=timeout)
+            with connection, limit_wait(connection._sock.fileno(), timeout):  # noqa: SLF001 - it has no public name
+                run_statements(cursor := connection.cursor(), self._login["database"], script)
+                cursor.execute("UNLOCK TABLES")
+                cursor.execute(f"INSERT {self._table} VALUES (%s, '-', '', '{{}}')", [name])  # noqa: S608 - a constant
+                connection.commit()
+        except (pymysql.Error, OSError) as error:
+            raise ScriptFailed(0, str(error)) from None
+
     def close(self) -> None:
         if self._connection:
             with suppress(pymysql.Error):
@@ -71,9 +97,7 @@ class MysqlRecords:
     def _use_cursor(self) -> Iterator[Any]:
         try:
             self._connection = self._connection or pymysql.connect(
-                host=LOOPBACK,
                 **self._login,
-                ssl={"ca": CA_FILE},
                 autocommit=True,
                 **dict.fromkeys(("connect_timeout", "read_timeout", "write_timeout"), TIMEOUT_S),
                 init_command="SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1",

@@ -7,7 +7,7 @@ import os
 import socket
 import threading
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
@@ -39,10 +39,21 @@ UPDATE = """UPDATE {table} SET token = %(token)s, epoch = %(epoch)s, value = %(v
     WHERE name = %(name)s AND token = %(expected)s AND {epoch} = %(epoch)s"""
 CREATE = """CREATE SCHEMA IF NOT EXISTS govcloud; CREATE TABLE IF NOT EXISTS {table}
     (name text PRIMARY KEY, token text NOT NULL, epoch text NOT NULL, value jsonb NOT NULL)"""
+FIND_TABLE = """SELECT FROM pg_class WHERE relkind IN ('r', 'p') AND relpersistence <> 't'
+    AND relnamespace::regnamespace::text NOT IN ('govcloud', 'pg_catalog', 'information_schema')
+    AND oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e') LIMIT 1"""
 
 
 class DatabaseUnavailable(Exception):
     """A statement failed, timed out or was not confirmed. A write may still have taken effect."""
+
+
+class ScriptFailed(Exception):
+    """An SQL file did not run to its end. `line` is 0 if the server does not say where."""
+
+    def __init__(self, line: int, message: str) -> None:
+        super().__init__(message)
+        self.line = line
 
 
 @dataclass(frozen=True)
@@ -142,6 +153,22 @@ class PostgresRecords:
         with self._use_connection() as connection:
             connection.execute("SELECT pg_current_wal_lsn()")
 
+    def has_tables(self) -> bool:
+        with self._use_connection() as connection:
+            return bool(connection.execute(FIND_TABLE).rowcount)
+
+    def run_script(self, script: str, name: str, timeout: int) -> None:
+        try:
+            with closing(self._connect()) as connection, limit_wait(connection.fileno(), timeout):
+                connection.execute("SET lock_timeout = 0; SET client_encoding = UTF8; BEGIN")
+                connection.execute(script.encode())
+                connection.execute(self._compose("INSERT INTO {table} VALUES (%s, '-', '', '{{}}')"), [name])
+                connection.execute("COMMIT")
+        except psycopg.Error as error:
+            position = int(error.diag.statement_position or 0)
+            line = position and script.count("\n", 0, position) + 1
+            raise ScriptFailed(line, str(error).partition("\n")[0]) from None
+
     def close(self) -> None:
         if self._connection:
             self._connection.close()
@@ -155,15 +182,8 @@ class PostgresRecords:
     def _use_connection(self) -> Iterator[psycopg.Connection[Any]]:
         try:
             connection = self._connection = self._connection or self._connect()
-            with socket.socket(fileno=os.dup(connection.fileno())) as transport:
-                # Shutting the socket down is the only way to end a wait for a server that has vanished.
-                timer = threading.Timer(self._timeout, _shut_down, [transport])
-                timer.start()
-                try:
-                    yield connection
-                finally:
-                    timer.cancel()
-                    timer.join()
+            with limit_wait(connection.fileno(), self._timeout):
+                yield connection
         except (psycopg.Error, OSError) as error:
             if not isinstance(error, psycopg.errors.LockNotAvailable):
                 self.close()
@@ -183,6 +203,19 @@ class PostgresRecords:
 
     def _note_warning(self, _: psycopg.errors.Diagnostic) -> None:
         self._is_warned = True
+
+
+@contextmanager
+def limit_wait(descriptor: int, seconds: float) -> Iterator[None]:
+    """Shut a socket down if the block takes too long. Nothing else ends a wait for a server that has vanished."""
+    with socket.socket(fileno=os.dup(descriptor)) as transport:
+        timer = threading.Timer(seconds, _shut_down, [transport])
+        timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+            timer.join()
 
 
 def _shut_down(transport: socket.socket) -> None:

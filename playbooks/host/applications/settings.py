@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import platform
 import ssl
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from hashlib import sha256
 from pathlib import Path
@@ -109,6 +109,8 @@ class Need:
     tls: bool = True
     engine: str = "postgresql"
     user: str = ""
+    sql_files: Sequence[str] = ()
+    length: int = 0
 
 
 @dataclass(frozen=True)

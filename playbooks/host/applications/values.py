@@ -11,11 +11,15 @@ from playbooks.host.folder_protocol import BUCKET
 
 
 def build_template_values(settings: Settings) -> dict[str, Any]:
-    """Return the variables for an application's templates. Raises InstallFailed if a required secret has no value."""
+    """Return the variables for the templates. Raises InstallFailed for a missing or unsuitable secret."""
     for need in settings.list_needs("secret"):
+        command = f"govcloud app secret PATH {settings.name} {need.key}"
         if need.key not in settings.secrets:
-            command = f"govcloud app secret PATH {settings.name} {need.key}"
             raise InstallFailed("secret", f"The secret {need.key} has no value. Set it with `{command}`.")
+        # It is not replaced without the operator, because the application may have encrypted data with it.
+        if need.length not in {0, len(settings.secrets[need.key])}:
+            problem = f"The stored secret {need.key} does not have {need.length} characters."
+            raise InstallFailed("secret", f"{problem} Replace it with `{command} --rotate`, or remove `length`.")
     instance = settings.instance
     own = {
         "name": settings.name,
