@@ -14,6 +14,7 @@ from playbooks.host.applications.databases import ENGINES, open_records
 from playbooks.host.applications.proxy import ProxyControl, backend_name
 from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable
 from playbooks.host.applications.settings import LOOPBACK, Instance, Need, Settings, create_unverified_context
+from playbooks.host.applications.stated_errors import find_stated_error, parse_object
 
 HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
 TOLERATED_FAILURES = 1
@@ -39,12 +40,22 @@ def find_readiness_problem(instance: Instance) -> str:
             headers = {"Host": instance.domain, "X-Forwarded-Proto": "https", "X-Forwarded-For": instance.address}
             connection.request("GET", instance.ready_path, headers=headers | {"User-Agent": "govcloud-application"})
             with connection.getresponse() as response:
-                response.read(1 << 20)
+                body = response.read(1 << 20)
     except ConnectionRefusedError:
         return f"nothing listens on {LOOPBACK}:{instance.port}"
     except (OSError, http.client.HTTPException):
-        return f"port {instance.port} gave no valid response within {instance.ready_timeout} s"
-    return "" if 200 <= response.status < 300 else f"{instance.ready_path} answers with status {response.status}"
+        return f"port {instance.port} gave no valid response within {instance.ready_timeout} s (`probe.timeout`)"
+    answer = f"{instance.ready_path} answers with status {response.status}"
+    if error := find_stated_error(parse_object(_decode_body(body))):
+        return f"{answer} and `{error}` in the body"
+    return "" if 200 <= response.status < 300 else answer
+
+
+def _decode_body(body: bytes) -> str:
+    try:
+        return body.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        return body.decode("gb18030", errors="replace")
 
 
 def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:

@@ -13,10 +13,11 @@ import time
 from contextlib import closing
 from pathlib import Path
 
+from playbooks.host.applications.cache_keys import read_cache_key
 from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.processes import run_confined
 from playbooks.host.applications.reporting import InstallFailed, redact_secrets
-from playbooks.host.applications.settings import PROGRAM_SLICE, HostPaths, Settings, load_settings
+from playbooks.host.applications.settings import LOOPBACK, PROGRAM_SLICE, HostPaths, Settings, load_settings
 
 
 def run_deployment_step(paths: HostPaths, step: str, deployment: str) -> int:
@@ -76,6 +77,18 @@ def run_request(settings: Settings) -> int:
     return run_confined(f"exec-{os.getpid()}", argv, settings.program.user, seconds).code
 
 
+def print_cache_key(settings: Settings) -> int:
+    """Read `{key, timeout}` from stdin, and print that key's `value` in the first cache, or a `problem`, as JSON."""
+    try:
+        request, need = json.load(sys.stdin), settings.list_needs("cache")[0]
+        key, seconds = str(request["key"]), float(request["timeout"])
+    except (ValueError, LookupError, TypeError):
+        print('Expected a cache under `needs`, and {"key": KEY, "timeout": SECONDS} on stdin.', file=sys.stderr)
+        return 2
+    print(json.dumps(read_cache_key((LOOPBACK, need.port), settings.secrets[need.key], key, seconds)))
+    return 0
+
+
 def run_folder_command(settings: Settings, command: str, key: str) -> int:
     """Mount a folder, or load files into a folder or bucket and print JSON lines: `progress`, `result` or `error`."""
     from playbooks.host.applications import file_import, folders  # noqa: PLC0415 - see the module's docstring
@@ -107,12 +120,13 @@ def main() -> int:
     commands.add_parser("mount", help="mount a folder (called by its systemd unit)").add_argument("need")
     commands.add_parser("load", help="store the tar archive on stdin in a folder or bucket").add_argument("need")
     commands.add_parser("exec", help='run {"argv": [...], "timeout": SECONDS} from stdin as the program\'s user')
+    commands.add_parser("cache", help='print the cached value for {"key": KEY, "timeout": SECONDS} from stdin')
     arguments, paths = parser.parse_args(), HostPaths()
     os.umask(0o022)
     # An exception lets hooks and jobs be killed, and their results be recorded.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    if arguments.command == "exec":
-        return run_request(load_settings(paths.active))
+    if arguments.command in {"exec", "cache"}:
+        return (run_request if arguments.command == "exec" else print_cache_key)(load_settings(paths.active))
     if arguments.command == "job":
         return run_job(load_settings(paths.active), arguments.name)
     if arguments.command == "agent":
