@@ -43,10 +43,11 @@ def probe(
     name: a.ProbedName = "",
     secrets: a.ProbeSecrets = None,
     ca_file: a.CaFile = None,
+    cache: a.ProbeCache = "",
 ) -> int:
     from commands.app.probe import try_probe
 
-    return try_probe(console, source, name, url, secrets or (), ca_file)
+    return try_probe(console, source, name, url, secrets or (), ca_file, cache)
 
 
 @command(applications, "list", "app")

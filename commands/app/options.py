@@ -107,6 +107,10 @@ ProbeSecrets = Annotated[
     list[str] | None,
     build_option("--secret", "a file with a secret of the probe; repeatable", "探针密钥文件；可重复", "NAME=FILE"),
 ]
+ProbeCache = Annotated[
+    str,
+    build_option("--cache", "the Redis server that `cache` steps read", "`cache` 步骤读取的 Redis 服务器", "HOST:PORT"),
+]
 CaFile = Annotated[
     Path | None,
     build_option("--ca-file", "the CA to trust, instead of this machine's", "要信任的 CA，替代本机的证书库", "FILE"),

@@ -18,28 +18,35 @@ from topology.language.suggestions import suggest_value
 from topology.load import load_cloud
 from topology.model.applications import HTTP_METHODS, Application, Probe, ProbeStep
 
+_SLOW_STEP = Text(
+    "this step took longer than `probe.timeout`; raise that if it happens again, because drills allow no warm-up",
+    "该步骤耗时超过 `probe.timeout`；演练不留预热时间，若再次出现请调大该值",
+)
 _VERDICTS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "失败"), "unknown": Text("UNKNOWN", "未知")}
 
 
 def try_probe(
-    console: Console, source: Path, name: str, url: str, secret_options: Sequence[str], ca_file: Path | None
+    console: Console, source: Path, name: str, url: str, secret_options: Sequence[str], ca_file: Path | None, cache: str
 ) -> int:
     """Return 0 if every check passes, 1 if one fails, and otherwise 6."""
     from health.probes.trial import TRIAL_CHECKS, ProbeTrial
     from health.verdicts import Verdict
 
     spec = _read_application(source, name)
-    places = {id(step): (phase, index + 1) for phase, index, step in (spec.probe or Probe()).list_steps()}
+    probe = spec.probe or Probe()
+    places = {id(step): (phase, index + 1) for phase, index, step in probe.list_steps()}
     steps: list[dict[str, Any]] = []
 
     def print_step(step: ProbeStep, outcome: int | NoAnswer, seconds: float) -> None:
         # The path keeps its placeholders, because their values may be secrets.
-        request = next(f"{method.upper()} {path}" for method in HTTP_METHODS if (path := getattr(step, method)))
+        request = next(f"{key.upper()} {path}" for key in (*HTTP_METHODS, "cache") if (path := getattr(step, key)))
         (phase, number), status = places[id(step)], outcome if isinstance(outcome, int) else None
         steps.append({"phase": phase, "step": number, "request": request, "status": status, "seconds": seconds})
         console.say(f"  {phase} {number}: {request} -> {status or '-'} ({seconds * 1000:.0f} ms)")
+        if status and seconds > probe.timeout:
+            console.note(_SLOW_STEP)
 
-    trial = ProbeTrial(spec, url, _read_secrets(console, secret_options), ca_file, print_step)
+    trial = ProbeTrial(spec, url, _read_secrets(console, secret_options), ca_file, print_step, cache)
     results = []
     for result in trial.run_checks():
         results.append(result)

@@ -18,6 +18,7 @@ from health.probes.application_instances import (
     resolve_application_name,
 )
 from health.probes.http_client import ProbeClient
+from health.probes.step_timeouts import WARM_UP_S
 from health.probes.step_values import PLACEHOLDER, SchemaMissing
 from health.probes.transaction import Presence, ReadResult, StepRejected
 from health.service_checks import HealthRule, ProbeCall, ServiceChecks
@@ -27,6 +28,8 @@ from health.smoke_tests.runner import NotInstalled, SmokeTest, SmokeTestFailed
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.fleet import Fleet
 
+TRANSACTION_WARM_UP_S = 3 * WARM_UP_S
+"""A transaction warms up several steps on two instances."""
 InstanceReadings = Mapping[ApplicationInstance, InstanceReading | Unknown]
 
 
@@ -174,7 +177,9 @@ def _list_transaction_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for application in _list_writable_applications(tools):
         for sites in _list_site_pairs(application):
             run = partial(_run_transaction_test, application, partial(_verify_read_back, tools, application, sites))
-            yield SmokeTest("V11", application.name, " -> ".join(filter(None, sites)), run)
+            yield SmokeTest(
+                "V11", application.name, " -> ".join(filter(None, sites)), run, warm_up_s=TRANSACTION_WARM_UP_S
+            )
 
 
 def _verify_read_back(tools: SmokeTestContext, application: DeployedApplication, sites: tuple[str, str]) -> Text:
@@ -192,7 +197,7 @@ def _verify_read_back(tools: SmokeTestContext, application: DeployedApplication,
 def _list_negative_controls(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for application in _list_writable_applications(tools):
         run = partial(_run_transaction_test, application, partial(_verify_probe_can_fail, tools, application))
-        yield SmokeTest("V12", application.name, "", run)
+        yield SmokeTest("V12", application.name, "", run, warm_up_s=TRANSACTION_WARM_UP_S)
 
 
 def _verify_probe_can_fail(tools: SmokeTestContext, application: DeployedApplication) -> Text:

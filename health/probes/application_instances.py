@@ -20,6 +20,7 @@ from health.probes.step_http import (
     open_connection_to,
     send_request,
 )
+from health.probes.step_responses import find_unready_reason
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
@@ -103,14 +104,12 @@ def read_instance(
         if path is None:
             open_connection_to(target, timeouts).close()
             return reading
-        status = send_request(target, HttpRequest("GET", path), timeouts).status
+        problem = find_unready_reason(path, send_request(target, HttpRequest("GET", path), timeouts))
     except NoAnswer as error:
         if not application.is_managed:
             raise
         return replace(reading, state=InstanceState.FAILED, reason=f"port {deployed.port}: {error.what.en}")
-    if status // 100 == 2:
-        return reading
-    return replace(reading, state=InstanceState.FAILED, reason=f"{path} answered HTTP {status}")
+    return replace(reading, state=InstanceState.FAILED, reason=problem.en) if problem else reading
 
 
 def resolve_application_name(server: str, name: str, *timeouts: float) -> DnsReading:

@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from html.parser import HTMLParser
 from urllib.parse import parse_qsl, unquote_to_bytes, urlsplit
 
@@ -15,12 +16,14 @@ from pydantic import JsonValue
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.step_values import StepResponse, format_value
+from playbooks.host.applications.stated_errors import find_own_code, find_stated_error, find_stated_status, parse_object
 from topology.model.applications import ProbeStep
 
 MAX_KEPT_CHARACTERS = 8192
 MAX_COOKIES = 50
 LOGGED_OUT_STATUSES = frozenset({401, 403, 419, 440})
 """Frameworks answer 403 or 419 if the CSRF token belongs to an expired session, and IIS answers 440."""
+_MESSAGE_KEYS = frozenset({"msg", "message", "error", "detail", "path", "instance"})
 _COOKIE = re.compile(r"\s*([!#-'*+.0-9A-Z^-z|~-]{1,256})=([ -:<-~]{0,4096})(?:;|$)")
 _COOKIE_DELETED = re.compile(r"; *(max-age=(0|-\d+) *(;|$)|expires=[^;]{0,20}1970)", re.IGNORECASE)
 _LOGIN_URL = re.compile(r"(^|[/=:])(user)?(log[-_]?[io]n|sign[-_]?in)([/.?&;#]|$)", re.IGNORECASE)
@@ -67,20 +70,64 @@ def read_stated_error(response: StepResponse) -> int:
         return 401 if _PASSWORD_FIELD.search(response.text) else 0
     if not isinstance(document, dict):
         return 0
-    codes = [str(document.get(key)) for key in ("code", "status", "statusCode")]
-    if status := next((code for code in codes if re.fullmatch(r"[45][0-9][0-9]", code)), ""):
-        return int(status)
-    has_failed = (
-        any(document.get(key) is False for key in ("success", "ok"))
-        or any(document.get(key) not in (None, "", "0", 0, [], {}) for key in ("error", "errors", "errcode"))
-        or any(re.fullmatch(r"-[0-9]+|error|fail(ed|ure)?", code) for code in codes)
-    )
-    return 500 if has_failed else 0
+    return find_stated_status(document) or (500 if find_stated_error(document) else 0)
+
+
+def remove_quoted_path(response: StepResponse) -> StepResponse:
+    """Return a response without any error message that quotes a path, where a mark would look like the record."""
+    document = parse_object(response.text)
+    quoting = {key for key in _MESSAGE_KEYS if isinstance(document.get(key), str) and "/" in document[key]}
+    if not quoting or "id" in document or not find_stated_status(document):
+        return response
+    text = json.dumps({key: value for key, value in document.items() if key not in quoting})
+    return replace(response, text=text, body=text)
+
+
+def apply_stated_refusal(step: ProbeStep, response: StepResponse, mark: str) -> StepResponse:
+    """Give an HTTP 200 response the status in its body, if that status means that there is no session.
+
+    A stored record can have a `code` of 403 too, and must not be written again. A response therefore stays as it is if
+    it has an ID, the mark, or anything that the step expects.
+    """
+    status = find_stated_status(parse_object(response.text)) if step.is_http and response.status == 200 else 0
+    if status not in LOGGED_OUT_STATUSES:
+        return response
+    rest = remove_quoted_path(response)
+    document = parse_object(rest.text)
+    has_value = any(_follow_path(document, place) not in (None, "") for place in ("id", *step.keep.values()))
+    if has_value or any(has_text(rest, text) for text in (mark, step.contains, step.missing) if text):
+        return response
+    return replace(response, status=status, is_status_stated=True)
+
+
+def is_failed_login(step: ProbeStep, response: StepResponse) -> bool:
+    """Return whether the last login step failed, although it expects nothing that would show this."""
+    return step.is_http and not (step.contains or step.keep) and bool(find_stated_error(parse_object(response.text)))
+
+
+def find_unready_reason(path: str, response: StepResponse) -> Text | None:
+    """Return why the response to `probe.ready` is a failure, or None. A login page counts as ready."""
+    if response.status // 100 == 2 and not find_stated_error(parse_object(response.text)):
+        return None
+    reason = Text(f"{path} answered HTTP {response.status}", f"{path} 返回 HTTP {response.status}")
+    return add_stated_code(reason, response)
+
+
+def describe_status(response: StepResponse) -> Text:
+    status = 200 if response.is_status_stated else response.status
+    return Text(f"the application answered HTTP {status}", f"应用返回 HTTP {status}")
+
+
+def add_stated_code(reason: Text, response: StepResponse) -> Text:
+    """Add the error code in a response's body to a message, if it has one."""
+    document = parse_object(response.text)
+    code = find_stated_error(document) or (find_own_code(document) if _MESSAGE_KEYS & document.keys() else "")
+    return Text(f"{reason.en} (the body has `{code}`)", f"{reason.zh}（响应体含 `{code}`）") if code else reason
 
 
 def proves_write(step: ProbeStep, response: StepResponse) -> bool:
     """Return whether an accepted response shows that a write was stored. A page or a redirect could be an error."""
-    if step.sql or step.command:
+    if not step.is_http:
         return True
     is_checked = step.contains or any(":" not in place and place != "body" for place in step.keep.values())
     is_data = response.status // 100 == 2 and response.text.lstrip().startswith(("{", "["))

@@ -1,4 +1,4 @@
-"""Sends one step of an application's probe to an instance: an HTTP request, an SQL statement or a command."""
+"""Sends one step of an application's probe to an instance: an HTTP request, SQL statement, command or cache read."""
 
 from __future__ import annotations
 
@@ -12,10 +12,17 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import RequestTimeouts
-from health.probes.step_http import HttpRequest, HttpTarget, create_application_tls_context, send_request
+from health.probes.step_http import (
+    HttpRequest,
+    HttpTarget,
+    create_application_tls_context,
+    open_tcp_connection,
+    send_request,
+)
 from health.probes.step_sql import list_proxy_logins, run_statement
 from health.probes.step_values import PLACEHOLDER, StepResponse, StepValues
 from inventories.applications import ApplicationInstance, DeployedApplication
+from playbooks.host.applications.stated_errors import parse_object
 from topology.model.applications import HTTP_METHODS, Probe, ProbeStep
 
 RunOnHost = Callable[[str, Sequence[str], str, float], str]
@@ -24,6 +31,16 @@ RunOnHost = Callable[[str, Sequence[str], str, float], str]
 It raises NoAnswer if the command fails, or NotReached if the command was certainly not started.
 """
 EXEC_COMMAND = ("/usr/local/sbin/govcloud-application", "exec")
+CACHE_COMMAND = (EXEC_COMMAND[0], "cache")
+CACHE_UNAVAILABLE = Text("the cache is unavailable", "缓存不可用")
+CACHE_PROBLEMS = {
+    "missing": Text("the cache has no such key", "缓存中没有该键"),
+    "denied": Text("the cache's password is wrong or missing", "缓存的密码错误或缺失"),
+    "not-text": Text(
+        "the cached value is not a short text; read it with a `command` step",
+        "缓存的值不是短文本；请改用 `command` 步骤读取",
+    ),
+}
 SSH_ALLOWANCE_S = 10.0
 """Time to log in to a host, in addition to the timeout of the command itself."""
 MULTIPART = "multipart/form-data"
@@ -70,7 +87,17 @@ class StepSender:
             logins = list_proxy_logins(database, instance.site)
             return run_statement(logins, self._credentials, values.bind_sql(step.sql), timeouts, writes=writes)
         if step.command is not None:
-            return self._run_command(instance, [values.fill_text(word) for word in step.command], timeouts.total_s)
+            if not self._application.is_managed:
+                raise _unsupported_error(Text("the application is self-managed", "该应用由部门自行管理"))
+            argv = [values.fill_text(word) for word in step.command]
+            output = self._call_host(instance, EXEC_COMMAND, {"argv": argv}, timeouts)
+            return StepResponse(200, output, output)
+        if step.cache is not None:
+            key = values.fill_text(step.cache)
+            result = parse_object(self._call_host(instance, CACHE_COMMAND, {"key": key}, timeouts))
+            if not isinstance(value := result.get("value"), str):
+                raise CommandFailed(CACHE_PROBLEMS.get(str(result.get("problem")), CACHE_UNAVAILABLE))
+            return StepResponse(200, value, value)
         return send_request(self.find_target(instance), self._build_request(step, values, cookies), timeouts)
 
     def _build_request(self, step: ProbeStep, values: StepValues, cookies: Mapping[str, str]) -> HttpRequest:
@@ -92,22 +119,32 @@ class StepSender:
             headers[name] = content_type if lacks_boundary else values.fill_header(text)
         return HttpRequest(method.upper(), values.fill_path(getattr(step, method)), headers, body)
 
-    def _run_command(self, instance: ApplicationInstance, argv: Sequence[str], seconds: float) -> StepResponse:
-        if not self._application.is_managed:
-            raise _unsupported_error(Text("the application is self-managed", "该应用由部门自行管理"))
+    def _call_host(
+        self,
+        instance: ApplicationInstance,
+        command: Sequence[str],
+        request: Mapping[str, object],
+        timeouts: RequestTimeouts,
+    ) -> str:
         if self._run_on_host is None:
             raise _unsupported_error(Text("this command has no SSH access to the hosts", "本命令无法通过 SSH 访问主机"))
+        if self._application.port:
+            # SSH takes several seconds to give up on a host that is cut off, which a drill would count as an outage.
+            try:
+                open_tcp_connection(instance.address, self._application.port, timeouts.connect_s).close()
+            except NotReached as error:
+                if not error.is_refused:
+                    raise
         # The arguments can hold secrets, so they travel on stdin and not on the command lines of ssh and sudo.
-        request = json.dumps({"argv": argv, "timeout": round(seconds)})
+        stdin = json.dumps({**request, "timeout": round(timeouts.total_s)})
         try:
-            output = self._run_on_host(instance.name, EXEC_COMMAND, request, seconds + SSH_ALLOWANCE_S)
+            return self._run_on_host(instance.name, command, stdin, timeouts.total_s + SSH_ALLOWANCE_S)
         except (NotReached, CommandFailed):
             raise
         except NoAnswer:  # its message may quote the command's output
             raise CommandFailed(
                 Text("the command failed, or its host did not answer", "命令执行失败，或其主机没有应答")
             ) from None
-        return StepResponse(200, output, output)
 
 
 def _encode_body(step: ProbeStep, values: StepValues) -> tuple[bytes | None, str]:

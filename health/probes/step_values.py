@@ -9,7 +9,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from urllib.parse import quote
+from urllib.parse import quote, unquote, unquote_to_bytes
 
 from pydantic import JsonValue
 
@@ -18,9 +18,14 @@ from govcloud.text import Text
 from topology.model.applications import Probe, ProbeStep
 
 PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
+PATH_PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)(:path)?\}")
 SQL_PLACEHOLDER = re.compile(r"(?P<quote>')?\{(?P<name>[a-z][a-z0-9_]*)\}(?(quote)')")
 """Matches `{name}` in SQL, with any enclosing quotes, because PostgreSQL binds no parameter inside a literal."""
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f]")
+_ORIGIN = re.compile(r"^([a-z]+:)?//[^/?#]*", re.IGNORECASE)
+_UNSAFE_PATH = re.compile(r"(^|/)\.\.?([/;]|$)|[\\\x00-\x1f\x7f]")
+"""Tomcat reads `..;x` as `..`, and some servers read a backslash as a slash."""
+_BARE_PERCENT = re.compile(r"%(?![0-9A-Fa-f]{2})")
 
 
 class SchemaMissing(NoAnswer):
@@ -32,13 +37,15 @@ class StepResponse:
     """The response to one step. A successful SQL statement or command has the status 200.
 
     `text` is what `contains` searches, and `body` is what `keep` reads. They differ only for SQL, where `text` has all
-    cells and `body` the first one, or None if there is no row.
+    cells and `body` the first one, or None if there is no row. `is_status_stated` means that the
+    status comes from the body of an HTTP 200 response.
     """
 
     status: int
     text: str = field(repr=False)
     body: str | None = field(repr=False)
     headers: tuple[tuple[str, str], ...] = field(default=(), repr=False)
+    is_status_stated: bool = False
 
     def list_headers(self, name: str) -> list[str]:
         return [value for key, value in self.headers if key.lower() == name.lower()]
@@ -60,15 +67,34 @@ class StepValues:
 
     def fill_bytes(self, template: str) -> bytes:
         """Return a text with its placeholders filled in, in the application's encoding. Raises NoAnswer."""
+        return self._encode(self.fill_text(template))
+
+    def _encode(self, text: str) -> bytes:
         try:
-            return self.fill_text(template).encode(self.encoding)
+            return text.encode(self.encoding)
         except UnicodeEncodeError:
             what = Text(f"a text cannot be sent in {self.encoding}", f"有文本无法以 {self.encoding} 编码发送")
             raise NoAnswer(what, code="probe-value-unsafe") from None
 
     def fill_path(self, template: str) -> str:
-        """Return a request path with its values URL-quoted. Raises NoAnswer."""
-        return PLACEHOLDER.sub(lambda found: self._quote(found[1]) if found[1] in self.declared else found[0], template)
+        """Return a request path with its values URL-quoted. `{name:path}` keeps its slashes. Raises NoAnswer."""
+        queries: list[str] = []
+
+        def fill(found: re.Match[str]) -> str:
+            if found[1] not in self.declared:
+                return found[0]
+            if not found[2]:
+                return self._quote(found[1])
+            before, (path, separator, query) = template[: found.start()], self._split_url(found[1])
+            if "?" in before:
+                return quote(unquote_to_bytes(path + separator + query))
+            queries.append(query)
+            return path.lstrip("/") if before.endswith("/") else path
+
+        filled = PATH_PLACEHOLDER.sub(fill, template)
+        for query in filter(None, queries):
+            filled += ("&" if "?" in filled else "?") + query
+        return filled
 
     def fill_header(self, template: str) -> str:
         """Return an HTTP header value with its placeholders filled in. Raises NoAnswer for a control character."""
@@ -117,11 +143,19 @@ class StepValues:
             raise _unsafe_value_error(name)
         return text
 
+    def _split_url(self, name: str) -> tuple[str, str, str]:
+        """Return a value's quoted path, any question mark and its query. Existing escapes are not quoted again."""
+        text = _ORIGIN.sub("", self._format(name)).partition("#")[0]
+        # A proxy and the server behind it may each decode the path once.
+        if not text.strip("/?") or _UNSAFE_PATH.search(unquote(unquote(text.partition("?")[0]))):
+            raise _unsafe_value_error(name)
+        return quote(self._encode(_BARE_PERCENT.sub("%25", text)), safe="/?%&=+,;:").partition("?")
+
     def _quote(self, name: str) -> str:
         text = self._format(name)
         if text in {"", ".", ".."}:  # quoting leaves these as they are, and they would address another resource
             raise _unsafe_value_error(name)
-        return quote(self.fill_bytes(f"{{{name}}}"), safe="")
+        return quote(self._encode(text), safe="")
 
 
 def format_value(value: JsonValue) -> str:
@@ -131,7 +165,7 @@ def format_value(value: JsonValue) -> str:
 
 def list_placeholders(step: ProbeStep) -> frozenset[str]:
     """Return the names in braces anywhere in a step."""
-    return frozenset(name for text in _walk_strings(step.model_dump()) for name in PLACEHOLDER.findall(text))
+    return frozenset(name for text in _walk_strings(step.model_dump()) for name, _ in PATH_PLACEHOLDER.findall(text))
 
 
 def can_delete_by_mark(probe: Probe) -> bool:

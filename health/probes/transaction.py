@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from enum import StrEnum
+from functools import partial
 from urllib.parse import unquote
 
 from pydantic import JsonValue
@@ -19,6 +19,7 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import RequestTimeouts
 from health.probes.step_http import HttpRequest, open_tcp_connection, send_request
 from health.probes.step_sender import RunOnHost, StepSender
+from health.probes.step_timeouts import StepTimeouts
 from health.probes.step_values import (
     StepResponse,
     StepValues,
@@ -27,6 +28,7 @@ from health.probes.step_values import (
     list_kept_names,
     list_placeholders,
 )
+from health.probes.transaction_results import Presence, ReadResult, WriteReceipt, summarize_read
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.connections import is_forwarded
 from topology.model.applications import Probe, ProbeStep
@@ -46,6 +48,7 @@ CONFIRM_PAUSE_S = 0.5
 _TOKEN_PLACES = ("cookie:", "html:", "after:")
 TEXT_ABSENT = Text("the response lacks the text that `contains` expects", "响应中没有 `contains` 所要求的文本")
 REDIRECTED_TO_LOGIN = Text("the application redirected to its login page", "应用重定向到了登录页")
+EMPTY_FILE = Text("the response is empty, so the file may only be unreadable", "响应为空，文件可能只是无法读取")
 NOT_UNDERSTOOD = Text(
     "the response has neither the record nor a sign that it is missing (see the step's `missing`)",
     "响应中既没有该记录，也未表明其不存在（见步骤的 `missing`）",
@@ -55,34 +58,6 @@ MIN_SECRET_LENGTH, MIN_LOGIN_TOKEN_LENGTH = 8, 16
 
 Shorter strings, such as a user id, would match by chance.
 """
-
-
-@dataclass(frozen=True)
-class WriteReceipt:
-    """An acknowledged probe write: its unique marker and the values extracted from the responses, without secrets."""
-
-    mark: str
-    kept: Mapping[str, JsonValue]
-
-
-class Presence(StrEnum):
-    """Whether a test record or file was found. MISSING needs a response from the application; errors give UNKNOWN."""
-
-    PRESENT = "present"
-    MISSING = "missing"
-    UNKNOWN = "unknown"
-
-
-@dataclass(frozen=True)
-class ReadResult:
-    """The result of reading back a test record and its file.
-
-    `file` is None if the probe checks no file. `reason` is empty if everything is present.
-    """
-
-    record: Presence
-    file: Presence | None
-    reason: str
 
 
 class StepRejected(NoAnswer):
@@ -96,7 +71,7 @@ class _ProbeSession:
     """The values and cookies shared by consecutive probe steps against one instance. It is not thread-safe."""
 
     instance: ApplicationInstance
-    timeouts: RequestTimeouts
+    connect_s: float
     values: dict[str, JsonValue]
     cookies: dict[str, str] = field(default_factory=dict)
     is_login_new: bool = False
@@ -115,9 +90,12 @@ class TransactionProbe:
         credentials: ProbeCredentials,
         run_on_host: RunOnHost | None = None,
         observe: StepObserver = lambda *_: None,
+        *,
+        warm_up_s: float = 0.0,
     ) -> None:
         self._application, self._probe, self._observe = application, application.probe or Probe(), observe
         self._sender = StepSender(application, credentials, run_on_host)
+        self._timeouts = StepTimeouts(self._probe.timeout, warm_up_s)
         names = application.secret_names
         self._secrets = {
             key: credentials.passwords[name] for key, name in names.items() if name in credentials.passwords
@@ -135,11 +113,10 @@ class TransactionProbe:
         """
         timeouts = RequestTimeouts(CONNECT_TIMEOUT_S, self._probe.timeout)
         if self._probe.ready and self._application.port:
-            target = self._sender.find_target(instance)
-            status = send_request(target, HttpRequest("GET", self._probe.ready), timeouts).status
-            if status // 100 != 2:
-                path = self._probe.ready
-                raise StepRejected(Text(f"{path} answered HTTP {status}", f"{path} 返回 HTTP {status}"))
+            send = partial(send_request, self._sender.find_target(instance), HttpRequest("GET", self._probe.ready))
+            response = self._timeouts.run_step(instance.name, CONNECT_TIMEOUT_S, send)
+            if reason := responses.find_unready_reason(self._probe.ready, response):
+                raise StepRejected(reason)
         elif self._application.is_managed:
             reading = read_agent(instance.address, timeouts)
             if reading.state is not InstanceState.READY:
@@ -151,7 +128,7 @@ class TransactionProbe:
         elif self._application.port:
             open_tcp_connection(instance.address, self._application.port, timeouts.connect_s).close()
         else:
-            self._send(_ProbeSession(instance, timeouts, {}), ProbeStep(sql="SELECT 1"), writes=False)
+            self._send(_ProbeSession(instance, CONNECT_TIMEOUT_S, {}), ProbeStep(sql="SELECT 1"), writes=False)
 
     def write(
         self, instance: ApplicationInstance, mark: str, connect_timeout_s: float = CONNECT_TIMEOUT_S
@@ -167,8 +144,8 @@ class TransactionProbe:
             session = self._start_session(instance, {"mark": mark}, connect_timeout_s)
         except NoAnswer as error:
             raise NotReached(error.what, code=error.code, is_refused=error.is_refused) from None
-        if not self._run_write_steps(session) and self._probe.read:
-            self._confirm_write(session)
+        if (doubtful := self._run_write_steps(session)) and self._probe.read:
+            self._confirm_write(session, next(filter(responses.read_stated_error, doubtful), doubtful[-1]))
         return WriteReceipt(mark, self._select_receipt_values(session))
 
     def read(self, instance: ApplicationInstance, receipt: WriteReceipt) -> ReadResult:
@@ -176,8 +153,8 @@ class TransactionProbe:
         try:
             session = self._start_session(instance, {**receipt.kept, "mark": receipt.mark})
         except NoAnswer as error:
-            return self._summarize_read([], error.what.en)
-        return self._summarize_read(*self._run_read_steps(session))
+            return summarize_read(self._probe.read, [], error.what.en)
+        return summarize_read(self._probe.read, *self._run_read_steps(session))
 
     def clean_up(self, instance: ApplicationInstance, receipt: WriteReceipt) -> None:
         """Delete a written record; one that is already gone is not an error. Raises NoAnswer."""
@@ -207,8 +184,7 @@ class TransactionProbe:
     def _start_session(
         self, instance: ApplicationInstance, values: Mapping[str, JsonValue], connect_s: float = CONNECT_TIMEOUT_S
     ) -> _ProbeSession:
-        timeouts = RequestTimeouts(connect_s, self._probe.timeout)
-        session = _ProbeSession(instance, timeouts, {**values, **self._secrets})
+        session = _ProbeSession(instance, connect_s, {**values, **self._secrets})
         if login := self._logins.get(instance.name):
             session.values.update(login[0])
             session.cookies.update(login[1])
@@ -223,7 +199,10 @@ class TransactionProbe:
             session.values.pop(name, None)
         for number, step in enumerate(self._probe.login, 1):
             try:
-                self._accept_response(session, step, self._send(session, step, writes=True), is_login=True)
+                response = self._send(session, step, writes=True, is_login=True)
+                self._accept_response(session, step, response, is_login=True)
+                if number == len(self._probe.login) and responses.is_failed_login(step, response):
+                    raise self._reject_response(session, response, responses.describe_status(response))
             except NoAnswer as error:
                 raise _add_step_to_error(error, "login", number, type(error)) from None
         values = {name: session.values[name] for name in names}
@@ -238,9 +217,9 @@ class TransactionProbe:
         self._log_in(session)
         return True
 
-    def _run_write_steps(self, session: _ProbeSession) -> bool:
-        """Run the write steps, and return whether their responses alone prove the write. Raises NoAnswer."""
-        steps, is_proven = self._probe.write, True
+    def _run_write_steps(self, session: _ProbeSession) -> list[StepResponse]:
+        """Run the write steps, and return the responses that do not prove the write. Raises NoAnswer."""
+        steps, doubtful = self._probe.write, []
         for number, step in enumerate(steps, 1):
             try:
                 response = self._send(session, step, writes=True)
@@ -253,10 +232,11 @@ class TransactionProbe:
             except NoAnswer as error:
                 kind = NoAnswer if isinstance(error, NotReached) and number > 1 else type(error)
                 raise _add_step_to_error(error, "write", number, kind) from None
-            is_proven &= bool(step.get and number < len(steps)) or responses.proves_write(step, response)
-        return is_proven
+            if not ((step.get and number < len(steps)) or responses.proves_write(step, response)):
+                doubtful.append(response)
+        return doubtful
 
-    def _confirm_write(self, session: _ProbeSession) -> None:
+    def _confirm_write(self, session: _ProbeSession, response: StepResponse) -> None:
         """Read back a write whose responses could also have been errors. Raises StepRejected unless it is found."""
         reason = ""
         for _ in poll(self._probe.timeout, CONFIRM_PAUSE_S):
@@ -265,29 +245,29 @@ class TransactionProbe:
                 return
             if len(found) < len(self._probe.read):
                 break
+        answered = responses.add_stated_code(Text("the write was answered", "写入已有应答"), response)
         raise StepRejected(
-            Text(f"the write was answered, but could not be read back: {reason}", f"写入已有应答，但未能读回：{reason}")
+            Text(f"{answered.en}, but could not be read back: {reason}", f"{answered.zh}，但未能读回：{reason}")
         )
 
-    def _send(self, session: _ProbeSession, step: ProbeStep, *, writes: bool) -> StepResponse:
+    def _send(self, session: _ProbeSession, step: ProbeStep, *, writes: bool, is_login: bool = False) -> StepResponse:
         values, began = StepValues(self._declared, session.values, self._probe.encoding), time.monotonic()
+        send = partial(self._sender.send_step, session.instance, step, values, session.cookies, writes=writes)
         try:
-            response = self._sender.send_step(
-                session.instance, step, values, session.cookies, session.timeouts, writes=writes
-            )
+            response = self._timeouts.run_step((session.instance.name, id(step)), session.connect_s, send)
         except NoAnswer as error:
             self._observe(step, error, time.monotonic() - began)
             raise
         self._observe(step, response.status, time.monotonic() - began)
         responses.update_cookies(session.cookies, response)
-        return response
+        return response if is_login else responses.apply_stated_refusal(step, response, str(session.values.get("mark")))
 
     def _accept_response(
         self, session: _ProbeSession, step: ProbeStep, response: StepResponse, *, is_login: bool = False
     ) -> None:
         """Check the response to a login, write or cleanup step, and keep its values. Raises NoAnswer."""
         if response.status // 100 not in {2, 3}:
-            raise self._reject_response(session, response, _describe_status(response))
+            raise self._reject_response(session, response, responses.describe_status(response))
         if not is_login and responses.is_logged_out(response):
             raise self._reject_response(session, response, REDIRECTED_TO_LOGIN)
         if step.contains and not self._has_text(session, response, step.contains):
@@ -302,7 +282,7 @@ class TransactionProbe:
         # Many applications answer an expired session with 403 or a redirect, so the next transaction logs in again.
         if response.status < 500:
             self._logins.pop(session.instance.name, None)
-        return StepRejected(reason)
+        return StepRejected(responses.add_stated_code(reason, response))
 
     def _has_text(self, session: _ProbeSession, response: StepResponse, template: str) -> bool:
         return responses.has_text(response, StepValues(self._declared, session.values).fill_text(template))
@@ -329,35 +309,36 @@ class TransactionProbe:
     def _explain_absence(self, session: _ProbeSession, step: ProbeStep) -> str:
         """Run a read step and return why the record is missing, or "" if it is present. Raises NoAnswer."""
         response = self._send(session, step, writes=False)
-        is_found = response.status // 100 == 2 and self._has_text(session, response, step.contains or "")
+        data = responses.remove_quoted_path(response) if step.is_http else response
+        is_found = response.status // 100 == 2 and self._has_text(session, data, step.contains or "")
         # Without a session, an application may answer with any status or page.
         is_doubtful = not is_found or (not step.contains and responses.read_stated_error(response))
-        if is_doubtful and response.status < 500 and not (step.sql or step.command) and self._renew_login(session):
+        if is_doubtful and response.status < 500 and step.is_http and self._renew_login(session):
             return self._explain_absence(session, step)
         if response.status in GONE_STATUSES:
-            return _describe_status(response).en
+            return responses.describe_status(response).en
         if response.status // 100 != 2:
-            raise self._reject_response(session, response, _describe_status(response))
+            raise self._reject_response(session, response, responses.describe_status(response))
+        return self._judge_body(session, step, response, is_found=is_found)
+
+    def _judge_body(self, session: _ProbeSession, step: ProbeStep, response: StepResponse, *, is_found: bool) -> str:
+        """Keep the values of a successful read step, or return why the record is missing. Raises NoAnswer."""
         if response.body is None:
             return "the statement returned no row"
+        is_plain = bool(step.sql) or responses.read_stated_error(response) in {0, *GONE_STATUSES}
+        is_understood = self._has_text(session, response, step.missing) if step.missing else is_plain
         if not is_found:
-            is_plain = bool(step.sql) or responses.read_stated_error(response) in {0, *GONE_STATUSES}
-            if not (self._has_text(session, response, step.missing) if step.missing else is_plain):
+            if step.counts == "file" and step.is_http and not response.text.strip():
+                raise StepRejected(EMPTY_FILE)
+            if not is_understood:
                 raise self._reject_response(session, response, NOT_UNDERSTOOD)
             return TEXT_ABSENT.en
         for name, place in step.keep.items():
             if (value := responses.extract_value(response, place, session.cookies, self._probe.encoding)) is not None:
                 session.values[name] = value
+            elif not (step.contains or is_plain or is_understood):
+                raise self._reject_response(session, response, NOT_UNDERSTOOD)
         return ""
-
-    def _summarize_read(self, found: list[Presence], reason: str) -> ReadResult:
-        steps = self._probe.read
-        padded = [*found, *[Presence.UNKNOWN] * (len(steps) - len(found))]
-        record, file = (
-            _combine_presences([one for step, one in zip(steps, padded, strict=True) if step.counts == counts])
-            for counts in ("record", "file")
-        )
-        return ReadResult(record or file or Presence.UNKNOWN, file, reason if steps else "the probe has no read steps")
 
     def _select_receipt_values(self, session: _ProbeSession) -> dict[str, JsonValue]:
         """Return the values extracted by the write steps, except any that contain a secret, cookie or login token."""
@@ -375,14 +356,6 @@ class TransactionProbe:
             for name, value in kept.items()
             if value not in self._secrets.values() and not any(text in format_value(value) for text in private)
         }
-
-
-def _combine_presences(found: list[Presence]) -> Presence | None:
-    return next((one for one in (Presence.MISSING, Presence.UNKNOWN, Presence.PRESENT) if one in found), None)
-
-
-def _describe_status(response: StepResponse) -> Text:
-    return Text(f"the application answered HTTP {response.status}", f"应用返回 HTTP {response.status}")
 
 
 def _add_step_to_error(error: NoAnswer, phase: str, number: int, kind: type[NoAnswer]) -> NoAnswer:

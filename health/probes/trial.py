@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import json
+import re
 import secrets
 import ssl
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -16,12 +18,15 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import NOTHING, Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import DEFAULT_PORTS
-from health.probes.step_values import can_delete_by_mark, list_placeholders
-from health.probes.transaction import Presence, StepObserver, TransactionProbe, WriteReceipt
+from health.probes.step_timeouts import WARM_UP_S
+from health.probes.step_values import can_delete_by_mark, list_kept_names, list_placeholders
+from health.probes.transaction import Presence, RunOnHost, StepObserver, TransactionProbe, WriteReceipt
 from health.verdicts import Verdict
 from inventories.applications import ApplicationInstance, DeployedApplication
+from playbooks.host.applications.cache_keys import read_cache_key
 from topology.model.applications import Application, Probe, ProbeStep
 
+_USE_LAB = Text("try `sql` and `command` steps by deploying to a lab", "请部署到实验环境以试验 sql 与 command 步骤")
 TRIAL_CHECKS = {
     "ready": Text("the application is ready", "应用已就绪"),
     "write": Text("a test record is written", "写入测试记录"),
@@ -45,11 +50,21 @@ class ProbeTrial:
     """One run of a probe against a URL. Raises WrongUsage or InputInvalid before anything is sent."""
 
     def __init__(
-        self, spec: Application, url: str, given: Mapping[str, str], ca_file: Path | None, observe: StepObserver
+        self,
+        spec: Application,
+        url: str,
+        given: Mapping[str, str],
+        ca_file: Path | None,
+        observe: StepObserver,
+        cache: str = "",
     ) -> None:
-        declared = [key for key, need in spec.needs.items() if need.secret]
-        self._spec = probe = _select_http_steps(spec.probe or Probe())
+        whole = spec.probe or Probe()
+        self._spec = probe = _select_local_steps(whole, given, has_cache=bool(cache))
+        caches = [key for key, need in spec.needs.items() if need.cache][:1]
+        replaced = list_kept_names(whole.login) - list_kept_names(probe.login)
+        declared = [*(key for key, need in spec.needs.items() if need.secret), *caches, *replaced]
         _require_secrets(probe, declared, given)
+        read_cache = _create_cache_reader(cache, given.get(caches[0], "")) if cache and caches else None
         host, port, is_tls = _parse_url(url)
         self._instance = ApplicationInstance(host, "", host, active=True)
         application = DeployedApplication(
@@ -58,7 +73,7 @@ class ProbeTrial:
             secret_names={key: key for key in declared}, services=(), probe=probe,
         )  # fmt: skip
         credentials = ProbeCredentials(_read_authorities(ca_file) if is_tls else "", passwords=given)
-        self._probe = TransactionProbe(application, credentials, observe=observe)
+        self._probe = TransactionProbe(application, credentials, read_cache, observe, warm_up_s=WARM_UP_S)
         self.mark = f"govcloud-trial-{secrets.token_hex(8)}"
 
     def run_checks(self) -> Iterator[TrialResult]:
@@ -106,14 +121,42 @@ def _attempt(check: str, action: Callable[[], None]) -> TrialResult:
     return TrialResult(check)
 
 
-def _select_http_steps(probe: Probe) -> Probe:
+def _create_cache_reader(address: str, password: str) -> RunOnHost:
+    """Return a function that answers `cache` steps as a host does, from the server at HOST:PORT. Raises WrongUsage."""
+    found = re.fullmatch(r"([\w.-]+|\[[0-9a-fA-F:]+\]):([0-9]{1,5})", address)
+    if not found or not 0 < int(found[2]) < 1 << 16:
+        what = Text("write HOST:PORT, such as 127.0.0.1:6379", "请写 主机:端口，例如 127.0.0.1:6379")
+        fix = Text("give any password with --secret NEED=FILE", "如有密码，请用 --secret 依赖名=文件 提供")
+        raise WrongUsage(what, code="probe-trial-invalid", where="--cache", fix=fix)
+    server = (found[1].strip("[]"), int(found[2]))
+
+    def read_key(_host: str, _argv: Sequence[str], stdin: str, _seconds: float) -> str:
+        request = json.loads(stdin)
+        return json.dumps(read_cache_key(server, password, request["key"], request["timeout"]))
+
+    return read_key
+
+
+def _select_login_steps(probe: Probe, given: Mapping[str, str], *, has_cache: bool) -> Iterator[ProbeStep]:
+    """Yield the login steps that can run here. Raises InputInvalid for another step, unless its values are given."""
+    for number, step in enumerate(probe.login, 1):
+        if step.is_http or (step.cache and has_cache):
+            yield step
+        elif not step.keep or step.keep.keys() - given.keys():
+            options = "--cache HOST:PORT" if step.cache else " ".join(f"--secret {name}=FILE" for name in step.keep)
+            what = Text(f"login step {number} does not use HTTP", f"login 第 {number} 步不使用 HTTP")
+            fix = Text(f"give {options}, or deploy to a lab", f"请提供 {options}，或部署到实验环境")
+            raise InputInvalid(what, code="probe-trial-unsupported", where="probe", fix=fix if options else _USE_LAB)
+
+
+def _select_local_steps(probe: Probe, given: Mapping[str, str], *, has_cache: bool) -> Probe:
     """Return the probe, without its cleanup if that needs a database or a host. Raises InputInvalid for other steps."""
-    phases = {phase for phase, _, step in probe.list_steps() if step.sql or step.command}
+    phases = {phase for phase, _, step in probe.list_steps() if not step.is_http} - {"login"}
     if phases - {"cleanup"} or not (probe.write or probe.ready):
         what = Text("the application has no probe that uses only HTTP", "该应用没有仅使用 HTTP 的探针")
-        fix = Text("try `sql` and `command` steps by deploying to a lab", "请部署到实验环境以试验 sql 与 command 步骤")
-        raise InputInvalid(what, code="probe-trial-unsupported", where="probe", fix=fix)
-    return probe.model_copy(update={"cleanup": ()}) if phases else probe
+        raise InputInvalid(what, code="probe-trial-unsupported", where="probe", fix=_USE_LAB)
+    login = tuple(_select_login_steps(probe, given, has_cache=has_cache))
+    return probe.model_copy(update={"login": login, "cleanup": () if phases else probe.cleanup})
 
 
 def _require_secrets(probe: Probe, declared: list[str], given: Mapping[str, str]) -> None:

@@ -16,6 +16,7 @@ from health.probes.database import DatabaseLogin, query_row
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from health.probes.service_probe import load_service_probe
+from health.probes.step_timeouts import WARM_UP_S
 from health.probes.transaction import RunOnHost, TransactionProbe
 from health.smoke_tests.application_records import ApplicationRecords
 from health.smoke_tests.runner import SmokeTestFailed
@@ -56,7 +57,7 @@ class SmokeTestContext:
     def get_records(self, application: DeployedApplication) -> ApplicationRecords:
         """Return the test records and the probe of a department's application, which all of its tests share."""
         if application.name not in self.records:
-            probe = TransactionProbe(application, self.keys, self.run_on_host)
+            probe = TransactionProbe(application, self.keys, self.run_on_host, warm_up_s=WARM_UP_S)
             self.records.setdefault(application.name, ApplicationRecords(application.name, probe))
         return self.records[application.name]
 

@@ -51,12 +51,15 @@ class SmokeTest:
     where: str
     run: Callable[[], Text]
     timeout_factor: float = 1.0
+    warm_up_s: float = 0.0
+    """Up to this much of the slowest attempt does not count towards the timeout."""
 
 
 def run_smoke_tests(tests: tuple[SmokeTest, ...], seconds: float) -> tuple[CheckResult, ...]:
     """Run all smoke tests in parallel, retrying each until it passes, for `seconds` times its `timeout_factor`."""
     began, limits = time.monotonic(), [seconds * test.timeout_factor for test in tests]
     calls = {number: partial(_retry_until_pass, test, began + limits[number]) for number, test in enumerate(tests)}
+    limits = [limit + test.warm_up_s for limit, test in zip(limits, tests, strict=True)]
     results = call_parallel(calls, max(limits, default=0.0) + GRACE_S)
     return tuple(
         _build_result(test, Verdict.UNKNOWN, result.reason, limits[number])
@@ -67,10 +70,12 @@ def run_smoke_tests(tests: tuple[SmokeTest, ...], seconds: float) -> tuple[Check
 
 
 def _retry_until_pass(test: SmokeTest, deadline: float) -> CheckResult:
-    started = time.monotonic()
+    started, extra_s = time.monotonic(), 0.0
     while True:
+        began = time.monotonic()
         verdict, message = _run_once(test)
-        if verdict in {Verdict.PASS, Verdict.SKIPPED} or time.monotonic() + RETRY_INTERVAL_S > deadline:
+        extra_s = min(max(extra_s, time.monotonic() - began), test.warm_up_s)
+        if verdict in {Verdict.PASS, Verdict.SKIPPED} or time.monotonic() + RETRY_INTERVAL_S > deadline + extra_s:
             return _build_result(test, verdict, message, time.monotonic() - started)
         time.sleep(RETRY_INTERVAL_S)
 

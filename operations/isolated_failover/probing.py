@@ -11,6 +11,7 @@ from govcloud.polling import poll
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.host_commands import run_with_limits
+from health.probes.step_timeouts import WARM_UP_S
 from health.probes.transaction import Presence, TransactionProbe
 from health.smoke_tests.application_records import create_mark
 from inventories.applications import ApplicationInstance, DeployedApplication
@@ -53,7 +54,8 @@ def probe_application(
     def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
         return run_with_limits(hosts.build_command(host, *argv), stdin, seconds)
 
-    probe = TransactionProbe(deployed, ProbeCredentials(keys.ca_certificate, passwords=keys.passwords), run_on_host)
+    credentials = ProbeCredentials(keys.ca_certificate, passwords=keys.passwords)
+    probe = TransactionProbe(deployed, credentials, run_on_host, warm_up_s=WARM_UP_S)
     steps = application.spec.probe
     writes = bool(steps and steps.write and steps.read)
     for _ in poll(PROBE_TIMEOUT_S, RETRY_INTERVAL_S):

@@ -267,3 +267,16 @@ def test_self_managed_sql_probe_is_skipped_until_its_table_exists(cluster: Clust
 
     assert [(row.rule, row.verdict) for row in report.rows] == [("V11", verdict), ("V12", verdict)]
     assert report.exit_code == 0
+
+
+def test_sql_step_supplies_a_value_to_an_http_login(cluster: Cluster) -> None:
+    """The tracker accepts only the password, which here passes through the database."""
+    last = tracker.PROBE["login"][0] | {"form": {"password": "{found}"}}
+    steps = tracker.PROBE | {
+        "timeout": "60s",
+        "login": [{"sql": "SELECT {key}::text", "keep": {"found": "body"}}, last],
+    }
+    with tracker.serve_requests(tracker.Tracker()) as port:
+        probe = TransactionProbe(describe_tracker(port, steps, databases={"db": cluster.describe(A)}), KEYS)
+
+        assert probe.read(INSTANCE, probe.write(INSTANCE, "mark")).record is Presence.PRESENT

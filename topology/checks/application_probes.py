@@ -17,11 +17,12 @@ from topology.language.suggestions import suggest_value
 from topology.model import Cloud
 from topology.model.applications import HTTP_METHODS, ProbeStep, ProbeUpload
 
-ACTIONS = (*HTTP_METHODS, "sql", "command")
+ACTIONS = (*HTTP_METHODS, "sql", "command", "cache")
 BODIES = ("body", "json_body", "form")
 MARK = f"{{{MARK_VALUE}}}"
 _REQUEST_KEYS = (*ACTIONS, "headers", *BODIES, "files")
-_PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)\}")
+_PLACEHOLDER = re.compile(r"\{([a-z][a-z0-9_]*)(?::path)?\}")
+_FORMATTED_PLACEHOLDER = re.compile(r"\{[a-z][a-z0-9_]*:[a-z]+\}")
 _HTTP_PLACE = re.compile(r"header:[A-Za-z][A-Za-z0-9-]*(:last|:query\.[^:]+)?|(cookie|html):.+")
 _BODY_PLACE = re.compile(r"after:.+|(?!(header|cookie|html|after):|\$\.)[^.\[\]]+(\.[^.\[\]]+)*")
 
@@ -37,15 +38,17 @@ def _list_set_keys(step: ProbeStep, keys: Collection[str]) -> list[str]:
     return [key for key in keys if getattr(step, key) != ProbeStep.model_fields[key].default]
 
 
-def _list_placeholders(value: object, path: Path) -> Iterator[tuple[Path, str]]:
+def _list_placeholders(
+    value: object, path: Path, pattern: re.Pattern[str] = _PLACEHOLDER
+) -> Iterator[tuple[Path, str]]:
     """Yield the path and the name of each `{name}` in the strings of a value."""
     if isinstance(value, str):
-        yield from ((path, name) for name in dict.fromkeys(_PLACEHOLDER.findall(value)))
+        yield from ((path, name) for name in dict.fromkeys(pattern.findall(value)))
     elif isinstance(value, ProbeUpload):
-        yield from _list_placeholders(value.model_dump(), path)
+        yield from _list_placeholders(value.model_dump(), path, pattern)
     elif isinstance(value, Mapping | list | tuple):
         for key, item in value.items() if isinstance(value, Mapping) else enumerate(value):
-            yield from _list_placeholders(item, (*path, key))
+            yield from _list_placeholders(item, (*path, key), pattern)
 
 
 def _find_malformed_steps(_cloud: Cloud | None, application: DeclaredApplication) -> Iterator[Problem]:
@@ -73,6 +76,13 @@ def _find_malformed_steps(_cloud: Cloud | None, application: DeclaredApplication
         for key in _list_set_keys(step, ("counts", "missing")) if path[1] != "read" else ():
             message = Text(f"`{key}` is allowed only in a probe's read steps", f"`{key}` 只能用于探针的 read 步骤")
             yield Problem((*path, key), message, Text(f"remove {key}", f"请删除 {key}"))
+        if step.cache and path[1] != "login":
+            message = Text("`cache` is allowed only in a probe's login steps", "`cache` 只能用于探针的 login 步骤")
+            fix = Text(
+                "use HTTP, sql or command: a cache is not protected data",
+                "缓存不是受保护的数据，请改用 HTTP、sql 或 command",
+            )
+            yield Problem((*path, "cache"), message, fix)
         if not _is_json(step.json_body):
             message = Text("a JSON body cannot contain infinity or NaN", "JSON 不支持无穷大与 NaN")
             yield Problem((*path, "json_body"), message, Text("write a finite number", "请写有限的数字"))
@@ -89,7 +99,7 @@ def _is_json(value: object) -> bool:
 
 def _find_invalid_keep_places(path: Path, step: ProbeStep) -> Iterator[Problem]:
     for name, place in step.keep.items():
-        if not _BODY_PLACE.fullmatch(place) and (step.sql or step.command or not _HTTP_PLACE.fullmatch(place)):
+        if not _BODY_PLACE.fullmatch(place) and (not step.is_http or not _HTTP_PLACE.fullmatch(place)):
             message = Text(
                 f"{place} is not a valid location in this step's response", f"{place} 不是该步骤响应中的有效位置"
             )
@@ -133,6 +143,15 @@ def _report_unknown_values(value: object, path: Path, known: Collection[str]) ->
                 f"{{{name}}} 既不是标记或本应用的密钥，也不是之前步骤保留的值",
             )
             yield Problem(place, message, suggest_value(name, known))
+    for place, text in _list_placeholders(value, path, _FORMATTED_PLACEHOLDER):
+        name, _, form = text.strip("{}").partition(":")
+        if name in known and (form == "path") != (path[-1] in HTTP_METHODS):
+            message = Text(f"{text} would be sent as it is written", f"{text} 会被原样发送")
+            fix = Text(
+                f"write {{{name}}} or, only in a request's path, {{{name}:path}}",
+                f"请写 {{{name}}}；{{{name}:path}} 只能用于请求路径",
+            )
+            yield Problem(place, message, fix)
 
 
 def _find_inconclusive_probes(_cloud: Cloud | None, application: DeclaredApplication) -> Iterator[Problem]:
@@ -185,12 +204,16 @@ def _find_impossible_steps(_cloud: Cloud | None, application: DeclaredApplicatio
             message = Text("the application has no database for SQL statements", "该应用没有可执行 SQL 的数据库")
             fix = Text("add needs: {db: {database: SERVICE}}", "请添加 needs: {db: {database: 服务名}}")
             yield Problem((*path, "sql"), message, fix)
-        if step.command and not application.is_managed:
+        if step.cache and application.is_managed and not application.list_needs("cache"):
+            message = Text("the application has no cache to read", "该应用没有可读取的缓存")
+            fix = Text("add needs: {sessions: {cache: SERVICE}}", "请添加 needs: {sessions: {cache: 服务名}}")
+            yield Problem((*path, "cache"), message, fix)
+        for key in () if application.is_managed else _list_set_keys(step, ("command", "cache")):
             message = Text(
                 "govcloud never logs in to the servers of a self-managed application",
                 "govcloud 不会登录自管应用的服务器",
             )
-            yield Problem((*path, "command"), message, Text("probe by HTTP or sql", "请改用 HTTP 或 sql 探测"))
+            yield Problem((*path, key), message, Text("probe by HTTP or sql", "请改用 HTTP 或 sql 探测"))
 
 
 PROBE_CHECKS = (
@@ -221,8 +244,9 @@ PROBE_CHECKS = (
     build_application_check(
         "T395",
         Text(
-            "HTTP probes need a port, SQL probes a database, and command probes a managed application.",
-            "HTTP 探针需要端口，SQL 探针需要数据库，命令探针仅限托管应用。",
+            "HTTP probes need a port, SQL probes a database, and command probes a managed application. "
+            "A cache step needs a managed application with a cache.",
+            "HTTP 探针需要端口，SQL 探针需要数据库，命令探针仅限托管应用，cache 步骤仅限有缓存的托管应用。",
         ),
         _find_impossible_steps,
     ),

@@ -158,6 +158,10 @@ class ProbeStep(Strict):
     missing: SingleLine | None = None
     counts: Literal["record", "file"] = "record"
 
+    @property
+    def is_http(self) -> bool:
+        return not (self.sql or self.command or self.cache)
+
 
 ProbeSteps = Annotated[tuple[ProbeStep, ...], Field(max_length=16)]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from pathlib import Path
 
 import pytest
@@ -82,3 +83,11 @@ def test_faulty_probe_is_named_by_its_first_failing_check(try_probe, changes, op
 def test_bad_input_sends_nothing(try_probe, tracker: Tracker, changes, options, code: int) -> None:
     """A secret that was written in place of its file is not printed."""
     assert (try_probe(changes, **options)[0], tracker.requests) == (code, [])
+
+
+def test_slow_first_request_does_not_fail_the_trial(try_probe, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The application answers only after `timeout`."""
+    monkeypatch.setattr(Tracker, "__call__", lambda *_: time.sleep(1.2) or (200, "", {}))
+    only_ready = {"timeout": "1s", "headers": {}, "login": [], "write": [], "read": [], "cleanup": []}
+
+    assert try_probe(only_ready)[0] == 0

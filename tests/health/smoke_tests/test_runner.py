@@ -83,3 +83,18 @@ def test_timeout_factor_extends_only_its_own_test() -> None:
     results = run_smoke_tests(tuple(SmokeTest("V99", "db", "here", run, factor) for factor, run in runs.items()), 0.2)
 
     assert [result.verdict for result in results] == [Verdict.FAIL, Verdict.PASS]
+
+
+def test_warm_up_does_not_use_up_the_time_for_retries() -> None:
+    """The first attempt outlasts the timeout and fails, and the second would pass."""
+
+    def build_test(warm_up_s: float) -> SmokeTest:
+        delays, run = [1.1], PassesLater(2, SmokeTestFailed("not yet", "尚未"))
+
+        def run_slowly() -> Text:
+            time.sleep(delays.pop() if delays else 0)
+            return run()
+
+        return SmokeTest("V99", "db", "here", run_slowly, warm_up_s=warm_up_s)
+
+    assert [one.verdict for one in run_smoke_tests((build_test(0), build_test(60)), 1)] == [Verdict.FAIL, Verdict.PASS]

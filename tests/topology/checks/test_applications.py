@@ -148,6 +148,12 @@ PROBES: list[tuple[dict[str, Any], str]] = [
     ({"notes.needs.db": None, "notes.probe.cleanup": [{"sql": "SELECT 1"}]}, "T395 notes.probe.cleanup.0.sql"),
     ({"notes.program": None, "notes.needs.uploads": None, "notes.probe.cleanup": [HOOK]}, "T395 notes.probe.cleanup.0.command"),
     ({"notes.probe.cleanup": [HOOK]}, ""),
+    ({"notes.probe.login": [{"cache": "a"}]}, "T395 notes.probe.login.0.cache"),
+    ({"notes.program": None, "notes.needs.uploads": None, "notes.probe.login": [{"cache": "a"}]}, "T395 notes.probe.login.0.cache"),
+    ({"notes.probe.read.0.get": "/{id:path}"}, ""),
+    ({"notes.probe.read.0.get": "/{other:path}"}, "T393 notes.probe.read.0.get"),
+    ({"notes.probe.read.0.get": "/{id:raw}"}, "T393 notes.probe.read.0.get"),
+    ({"notes.probe.headers.X-Key": "{id:path}"}, "T393 notes.probe.headers.X-Key"),
 ]  # fmt: skip
 
 
