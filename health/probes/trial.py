@@ -125,7 +125,7 @@ def _create_cache_reader(address: str, password: str) -> RunOnHost:
     """Return a function that answers `cache` steps as a host does, from the server at HOST:PORT. Raises WrongUsage."""
     found = re.fullmatch(r"([\w.-]+|\[[0-9a-fA-F:]+\]):([0-9]{1,5})", address)
     if not found or not 0 < int(found[2]) < 1 << 16:
-        what = Text("write HOST:PORT, such as 127.0.0.1:6379", "请写 主机:端口，例如 127.0.0.1:6379")
+        what = Text("write HOST:PORT, such as 127.0.0.1:6379", "请写 HOST:PORT，例如 127.0.0.1:6379")
         fix = Text("give any password with --secret NEED=FILE", "如有密码，请用 --secret 依赖名=文件 提供")
         raise WrongUsage(what, code="probe-trial-invalid", where="--cache", fix=fix)
     server = (found[1].strip("[]"), int(found[2]))
