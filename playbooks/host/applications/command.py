@@ -14,7 +14,6 @@ from contextlib import closing
 from pathlib import Path
 
 from playbooks.host.applications.cache_keys import read_cache_key
-from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.processes import run_confined
 from playbooks.host.applications.reporting import InstallFailed, redact_secrets
 from playbooks.host.applications.settings import LOOPBACK, PROGRAM_SLICE, HostPaths, Settings, load_settings
@@ -37,7 +36,7 @@ def run_deployment_step(paths: HostPaths, step: str, deployment: str) -> int:
 
 def run_job(settings: Settings, name: str) -> int:
     """Run an application's scheduled job if it is due, this instance is ready, and no other host has claimed it."""
-    from playbooks.host.applications import health, jobs  # noqa: PLC0415 - see the module's docstring
+    from playbooks.host.applications import databases, health, jobs  # noqa: PLC0415 - see the module's docstring
 
     job, instance = settings.program.jobs[name], settings.instance
     scheduled = jobs.find_scheduled_time(job.schedule, time.time())
@@ -51,7 +50,7 @@ def run_job(settings: Settings, name: str) -> int:
         is_ready = own is not None and own.state == health.READY
         return is_ready and (is_preferred or time.time() > scheduled + jobs.REMOTE_HOST_DELAY_S)
 
-    with closing(open_records(settings)) as store:
+    with closing(databases.open_records(settings)) as store:
 
         def run_command() -> bool:
             store.close()  # the role has few connections to spare
