@@ -14,6 +14,7 @@ from commands.drill.group import approve, drill, vouch
 from commands.drill.report_group import report
 from commands.flow.group import register_flow_commands
 from commands.help.texts import ROOT_HELP
+from commands.init import init
 from commands.lab.group import lab
 from commands.registration import (
     AsJson,
@@ -30,7 +31,6 @@ from commands.status.options import Isolation, Publish, Readiness
 from commands.terminal import create_terminal
 from commands.usage.group import Minutes, register_usage_commands
 from govcloud.console import Console
-from govcloud.text import Text
 
 app = create_app(ROOT_HELP)
 for _group in (handbook.commands, dashboard_command.commands, applications, state, secrets, drill, lab, report):
@@ -39,6 +39,7 @@ register_usage_commands(app)
 register_flow_commands(app)
 command(app, "approve")(approve)
 command(app, "vouch")(vouch)
+command(app, "init")(init)
 
 
 def main() -> None:
@@ -52,16 +53,6 @@ def main() -> None:
 def accept_global_options(
     *, as_json: AsJson = False, lang: LanguageOption = None, debug: Debug = False, version: Version = False
 ) -> None: ...
-
-
-@command(app, "init")
-def init(console: Console, folder: o.Folder = Path()) -> None:
-    from topology.editing.init import write_template
-
-    written = write_template(folder)
-    for path in written:
-        console.say(Text(f"created {path}", f"已生成：{path}"))
-    console.print_document({"written": [str(path) for path in written]})
 
 
 @command(app, "schema")

@@ -66,7 +66,7 @@ GROUP_HELP: dict[str, CommandHelp] = {
 COMMAND_HELP: dict[str, CommandHelp] = {
     "init": CommandHelp(
         Text("Create a commented starter topology.", "生成带注释的新拓扑文件。"),
-        ("govcloud init mycity",),
+        ("govcloud init mycity", "govcloud init mycity --database mysql"),
     ),
     "schema": CommandHelp(
         Text(

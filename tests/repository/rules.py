@@ -44,6 +44,7 @@ ENGINE_REGISTRIES = (
 )
 KIND_REGISTRIES = {
     **dict.fromkeys(ENGINE_REGISTRIES, "mypy checks each kind's module against the layer's protocol"),
+    "commands/init.py": "the starter topology of each engine",
     "playbooks/host/applications/databases.py": "the host package derives restarts from import statements",
     "topology/derived/applications.py": "the kind of service that each need names",
     "topology/language/alternatives.py": "what users may write instead of a kind's name",

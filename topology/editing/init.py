@@ -24,9 +24,11 @@ IMAGE = "debian-12.yaml"
 EXAMPLE = "powerdns"
 APPLICATION = "domains"
 _PROGRAM_PLACEHOLDER = "@PROGRAM@"
+_BASE_TEMPLATE = "new"
+_SECTION = re.compile(r"^(?P<comment>(?:#.*\n)*)(?P<body>(?P<key>\w+):.*\n(?: .*\n)*)", re.MULTILINE)
 
 
-def write_template(directory: Path, name: str | None = None, template: str = "new") -> list[Path]:
+def write_template(directory: Path, name: str | None = None, template: str = _BASE_TEMPLATE) -> list[Path]:
     """Write a starter topology, `<name>.yaml`, its image recipe and its application's files; return the new paths.
 
     Without a name, the cloud is named after the folder. A recipe that is already there is kept.
@@ -37,10 +39,8 @@ def write_template(directory: Path, name: str | None = None, template: str = "ne
     """
     chosen = _choose_name(directory, name)
     target, image = directory / f"{chosen}.yaml", directory / "images" / IMAGE
-    package = files("topology")
-    text = (package / "templates" / f"{template}.yaml").read_text(encoding="utf-8")
-    text = text.replace("@NAME@", chosen).replace("@FILE@", target.name)
-    recipe = (package / "images" / IMAGE).read_text(encoding="utf-8")
+    text = _read_template(template).replace("@NAME@", chosen).replace("@FILE@", target.name)
+    recipe = (files("topology") / "images" / IMAGE).read_text(encoding="utf-8")
     try:
         directory.mkdir(parents=True, exist_ok=True)
         programs = _create_topology(target, text)
@@ -56,6 +56,20 @@ def write_template(directory: Path, name: str | None = None, template: str = "ne
         raise OutsideFailed(
             what, code="topology-write-failed", where=str(error.filename or directory), fix=fix
         ) from error
+
+
+def _read_template(template: str) -> str:
+    """Return a template's text. A template without `sites` replaces top-level sections of the base template."""
+    text = (files("topology") / "templates" / f"{template}.yaml").read_text(encoding="utf-8")
+    if "\nsites:" in text:
+        return text
+    sections = {section["key"]: section for section in _SECTION.finditer(text)}
+
+    def replace_section(base: re.Match[str]) -> str:
+        own = sections.get(base["key"], base)
+        return (own["comment"] or base["comment"]) + own["body"]
+
+    return _SECTION.sub(replace_section, _read_template(_BASE_TEMPLATE))
 
 
 def _create_topology(target: Path, text: str) -> list[Path]:

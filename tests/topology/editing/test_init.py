@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import re
+import shlex
 from pathlib import Path
 
 import pytest
 
+import cli
+from commands.registration import run_cli
 from govcloud.errors import InputInvalid, OutsideFailed
+from topology.checks.rehearsals import list_production_refusals
 from topology.editing.application_folder import read_application_folder
 from topology.editing.init import write_template
 from topology.load import load_cloud, read
@@ -107,3 +112,26 @@ def test_new_topology_keeps_an_existing_program_folder(tmp_path: Path) -> None:
 
     assert list(mine.iterdir()) == []
     assert not validate([topology], strict=True).failed
+
+
+@pytest.mark.slow
+def test_mysql_starter_takes_the_examples_without_an_edit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys
+) -> None:
+    """The command in its comment works, and production would run its drill with the applications."""
+    monkeypatch.chdir(tmp_path)
+    assert run_cli(cli.app, ["init", ".", "--database", "mysql"]) == 0
+    (path,) = tmp_path.glob("*.yaml")
+    (command,) = (line for line in path.read_text(encoding="utf-8").splitlines() if "govcloud app add" in line)
+    assert validate([path], strict=True).findings == []
+
+    for line in (command, command.replace("mediawiki", "wordpress").replace(" wiki ", " site ")):
+        assert run_cli(cli.app, shlex.split(line)[2:]) == 0
+
+    checked, cloud = validate([path], strict=True), load_cloud(path)
+    assert (checked.findings, [one.is_pass for _, one in checked.protection]) == ([], [True, True])
+    run_cli(cli.app, ["assess", str(path)])
+    assert re.findall("(?:not survived|outcome unknown): (.*)", capsys.readouterr().out) == ["city home-city"]
+    assert not cloud.of_kind("postgresql")
+    assert cloud.of_kind("etcd"), "drills on production need it for their stop switch"
+    assert [list(list_production_refusals(cloud, drill)) for drill in cloud.drills.values()] == [[]]
