@@ -11,7 +11,7 @@ from commands.plan_text import MAY_LOSE, WILL_DO, build_section, describe_steps,
 from commands.recover.copies import build_copy_documents, list_copies
 from commands.recover.loss import NOTHING_LOST, SAVED_FIRST, describe_estimates, describe_loss
 from govcloud.text import Text, abbreviate_names
-from topology.planning.cluster_state import Tristate, tristate_all
+from topology.planning.cluster_state import EMPTY_RANK, Tristate, tristate_all
 from topology.planning.steps import PlanKind
 
 if TYPE_CHECKING:
@@ -138,7 +138,10 @@ def describe_commands(assessment: RecoveryAssessment, findings: Sequence[RepairF
 
 
 def describe_rebuilds(assessment: RecoveryAssessment, path: Path) -> Iterator[Text]:
-    for name in (name for name, service in assessment.diagnoses.items() if not service.leader):
+    """Yield the command that rebuilds a service from its backups, unless one of its servers is known to have data."""
+    for name, state in assessment.states.items():
+        if assessment.diagnoses[name].leader or any(state.rank_copy(site) != EMPTY_RANK for site in state.data_copies):
+            continue
         yield Text(f"if no replica of {name} has intact data, run:", f"若 {name} 的所有副本均已损坏，请执行：")
         yield format_command("govcloud", "restore", path, "--service", name, "--rebuild")
 

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from commands.recover.copies import build_copy_documents, describe_cost, list_copies
-from dr_drills.drills.recovery import plan_recovery
+from commands.recover.output import describe_rebuilds
+from dr_drills.drills.recovery import RecoveryAssessment, plan_recovery
 from tests.commands.recover.test_run import SERVICE, build_plan
 from tests.dr_drills.failover.observe.copy_space import DR, FIRST, SECOND, SITES, Case, Mysql, Postgresql
 from topology.planning.cluster_state import Tristate
+from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
 engines = pytest.mark.parametrize("engine", [Postgresql(), Mysql()], ids=["postgresql", "mysql"])
@@ -78,3 +81,16 @@ def test_dr_ahead_compares_the_dr_replica_with_the_chosen_copy(monkeypatch, to, 
     states = {SERVICE: observe(Postgresql(), "stale", "newest")}
 
     assert plan_recovery(None, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {SERVICE: expected}
+
+
+@engines
+@pytest.mark.parametrize("dr", ["newest", "stale", "empty"])
+def test_rebuild_is_suggested_only_without_a_readable_copy(engine, dr):
+    """No server is primary in any of the cases."""
+    state = observe(engine, "empty", dr)
+    assessment = RecoveryAssessment({"db": diagnose_service(state)}, states={"db": state})
+
+    lines = [line.en for line in describe_rebuilds(assessment, Path("city.yaml"))]
+
+    assert not assessment.diagnoses["db"].leader
+    assert any("--rebuild" in line for line in lines) == (dr == "empty")
