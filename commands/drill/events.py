@@ -159,12 +159,13 @@ def _format_step_done(data: Mapping[str, Any]) -> Text:
     return Text(f"step {step}: done, {took:.1f} s", f"步骤 {step}：完成，{took:.1f} 秒")
 
 
-def _format_step_unknown(data: Mapping[str, Any]) -> Text:
+def _format_step_incomplete(data: Mapping[str, Any]) -> Text:
     detail = data.get("detail") or {}
     took = data["seconds"]
+    outcome = Text("refused", "已拒绝") if data.get("refused") else Text("OUTCOME UNKNOWN", "结果未知")
     return Text(
-        f"step {data['step']}: OUTCOME UNKNOWN, {took:.1f} s: {detail.get('en', '')}",
-        f"步骤 {data['step']}：结果未知，{took:.1f} 秒：{detail.get('zh', '')}",
+        f"step {data['step']}: {outcome.en}, {took:.1f} s: {detail.get('en', '')}",
+        f"步骤 {data['step']}：{outcome.zh}，{took:.1f} 秒：{detail.get('zh', '')}",
     )
 
 
@@ -200,7 +201,7 @@ _FORMATTERS: dict[str, Callable[[Mapping[str, Any]], Text]] = {
     "step-waiting": _format_step_waiting,
     "step-intent": _format_step_started,
     "step-done": _format_step_done,
-    "step-doubt": _format_step_unknown,
+    "step-doubt": _format_step_incomplete,
     "approval": _format_approval,
     "heal-intent": _make_fault_formatter("healing", "正在撤除故障"),
     "healed": _format_healed,

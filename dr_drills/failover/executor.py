@@ -124,6 +124,7 @@ class PlanExecutor:
             seconds=round(result.seconds, 3),
             answer=str(result.answer),
             detail=result.detail._asdict(),
+            **({} if done or result.acted else {"refused": True}),
             **result.facts,
         )
         if result.is_final:

@@ -37,8 +37,8 @@ class StepResult:
     """The outcome of one plan step.
 
     `answer` is NO if the step was refused or violated an invariant, and UNKNOWN if it timed out. `state` is the last
-    observed cluster state. `acted` says whether the action was attempted. `is_final` means that retrying the failed
-    step cannot help. `facts` are recorded in the journal with the outcome.
+    observed cluster state. `acted` says whether the action may have had an effect. `is_final` means that retrying the
+    failed step cannot help. `facts` are recorded in the journal with the outcome.
     """
 
     answer: Tristate
@@ -137,12 +137,11 @@ def _act_until_done(run: _StepRun, state: ClusterState) -> StepResult:
     detail, tried = Text("", ""), False
     while run.remaining_s > 0:
         if run.action.repeats or not tried:
-            tried = True
             error = _act_once(run, state)
             if isinstance(error, Refused):
-                refused = run.build_result(Tristate.NO, error.what, run.observe(), acted=run.action.repeats)
+                refused = run.build_result(Tristate.NO, error.what, run.observe(), acted=tried)
                 return replace(refused, is_final=isinstance(error, NeedsOperator))
-            detail = error.what if error else detail
+            detail, tried = error.what if error else detail, True
         state = run.observe()
         if violations := find_violations(state, run.context, run.step, before=False):
             return run.build_result(Tristate.NO, _describe_violations(violations), state, acted=True)

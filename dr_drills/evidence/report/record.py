@@ -110,7 +110,7 @@ class RunRecord:
                 entry.update(began_t=self.get_elapsed_s(event), answer=None, measured_s=None)
             else:
                 entry.update(measured_s=event.data.get("seconds"), answer=event.data.get("answer", "unknown"))
-                entry["doubted"] = entry["doubted"] or event.kind == EventKind.STEP_DOUBT
+                entry["doubted"] |= event.kind == EventKind.STEP_DOUBT and not event.data.get("refused")
         return tuple(entries.values())
 
     @cached_property

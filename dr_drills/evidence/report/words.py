@@ -28,7 +28,7 @@ KINDS: dict[str, Text] = {
     "step-intent": Text("step started", "步骤开始"),
     "step-done": Text("step ended", "步骤结束"),
     "step-waiting": Text("step waits for its precondition", "步骤等待前提条件"),
-    "step-doubt": Text("step outcome unknown", "步骤结果未知"),
+    "step-doubt": Text("step refused or outcome unknown", "步骤被拒绝或结果未知"),
     "approval": Text("approval", "批准"),
     "heal-intent": Text("about to heal fault", "即将撤除故障"),
     "healed": Text("fault healed", "故障已撤除"),

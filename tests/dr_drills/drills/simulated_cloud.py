@@ -53,6 +53,7 @@ class FakeStepResult:
     seconds: float = 0.1
     detail: Text = NOTHING
     is_final: bool = False
+    acted: bool = True
     facts: Mapping[str, Any] = field(default_factory=dict)
 
 

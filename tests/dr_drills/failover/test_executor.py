@@ -6,11 +6,16 @@ from dataclasses import replace
 
 import pytest
 
+from commands.drill.events import format_event
 from dr_drills.drills.forecast import predict_steps
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.run_log import RunLog
+from dr_drills.failover.actions.errors import NeedsOperator
 from dr_drills.failover.executor import GUARD_TIMEOUT_S, WAIT_NOTICE_S, PlanExecutor, PlanRequest
+from dr_drills.failover.step import BoundAction, run_step
 from govcloud.errors import GateRefused, OutcomeUnknown
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from tests.dr_drills.drills.simulated_cloud import A_LOST, FAST, SERVICE, FakeStepResult, SimulatedCloud
 from tests.dr_drills.failover.actions.scripted import Advancing
 from topology.planning.cluster_state import Tristate
@@ -106,3 +111,22 @@ def test_step_with_final_failure_is_not_retried(is_final, attempts, tmp_path):
     with pytest.raises(OutcomeUnknown):
         execute_failover(cloud)
     assert len(calls) == attempts
+
+
+@pytest.mark.parametrize(("unanswered", "shown"), [(0, ": refused, "), (1, ": OUTCOME UNKNOWN, ")])
+def test_refused_action_is_in_doubt_only_after_an_earlier_attempt(unanswered, shown, tmp_path):
+    """The action repeats, as all of MySQL's do. An attempt without a response may still take effect."""
+    cloud, events = SimulatedCloud(tmp_path, "b"), []
+    errors = [NeedsOperator(Text("locked", "已锁定")), *[NoAnswer(Text("timed out", "超时"))] * unanswered]
+
+    def fail(_state):
+        raise errors.pop()
+
+    action, state = BoundAction(fail, repeats=True), cloud.observe_services()[SERVICE]
+    cloud.run_step = lambda _, step, context: run_step(step, context, action, lambda: state)
+    with cloud.begin(FAST) as journal:
+        executor = PlanExecutor(RunLog(journal, events.append, cloud.monotonic), cloud, cloud, approved=False)
+        with pytest.raises(GateRefused, match="locked"):
+            executor.execute_plans([PlanRequest(PlanKind.FAILOVER, A_LOST)], [SERVICE])
+
+    assert shown in format_event(events[-1]).en
