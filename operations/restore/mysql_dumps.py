@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 
 from govcloud.errors import InputInvalid
-from govcloud.text import Text, make_printable
+from govcloud.text import Text
+from operations.restore.dump_obstacles import build_obstacles_error, describe_obstacle
 
 MYSQLDUMP = (
     "mysqldump --single-transaction --routines --hex-blob --default-character-set=utf8mb4 "
@@ -187,20 +188,13 @@ OBSTACLES = {
 
 def build_refusal(service: str, answer: str) -> InputInvalid:
     """Return the error for a host's JSON list of obstacles. A host of an earlier release sends one sentence."""
-    causes, remedies = (
-        [Text("the dump cannot be loaded:", "无法载入转储文件：")],
-        [Text("nothing was changed", "未做任何修改")],
-    )
+    causes, remedies = [], []
     try:
         obstacles = json.loads(answer)
     except ValueError:
         obstacles = [("statement", 0, "", answer)]
     for kind, line, name, detail in obstacles:
         cause, remedy = OBSTACLES.get(kind, OBSTACLES["statement"])
-        english = ": ".join(filter(None, (line and f"line {line}", name, cause.en, detail)))
-        chinese = "：".join(filter(None, (line and f"第 {line} 行", name, cause.zh, detail)))
-        causes.append(Text(make_printable(english, 500), make_printable(chinese, 500)))
+        causes.append(describe_obstacle(cause, line, detail, name))
         remedies.append(remedy)
-    what = Text(*map("\n  ".join, zip(*causes, strict=True)))
-    fix = Text(*map("\n  -> ".join, zip(*dict.fromkeys(remedies), strict=True)))
-    return InputInvalid(what, code="dump-invalid", where=service, fix=fix)
+    return build_obstacles_error(service, causes, remedies)

@@ -12,9 +12,10 @@ from subprocess import Popen, TimeoutExpired
 from threading import Thread
 from typing import Any
 
-from govcloud.errors import GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.errors import GovcloudError, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text, make_printable
 from operations.restore.dump_files import find_size_limit
+from operations.restore.dump_obstacles import build_obstacles_error, describe_obstacle
 from operations.restore.files import read_answer
 from operations.restore.postgresql import build_no_primary_error
 from operations.restore.progress import describe_progress
@@ -165,20 +166,12 @@ def _build_error(database: str, answer: Mapping[str, Any]) -> GovcloudError:
         )
         fix = Text("fix the cause and repeat", "请排除原因后重试")
         return OutsideFailed(what, code="dump-load-failed", where=database, fix=fix)
-    lines = [Text("the dump cannot be loaded:", "无法载入转储文件：")]
-    lines += [_describe_obstacle(OBSTACLES[code], line, detail) for code, line, detail in answer["obstacles"]]
-    for kind in ("extension", "extension-schema", "archive"):
-        if kind in answer["findings"] and any(line for _, line, _ in answer["obstacles"]):
-            lines.append(_describe_obstacle(DUMP_FINDINGS[kind], 0, ", ".join(answer["findings"][kind])))
+    lines = [describe_obstacle(OBSTACLES[code], line, detail) for code, line, detail in answer["obstacles"]]
+    if any(line for _, line, _ in answer["obstacles"]):
+        kinds = (kind for kind in ("extension", "extension-schema", "archive") if kind in answer["findings"])
+        lines += (describe_obstacle(DUMP_FINDINGS[kind], 0, ", ".join(answer["findings"][kind])) for kind in kinds)
     fix = Text(
-        "nothing was changed; remove the cause, and dump the schema and data with pg_dump --file=FILE DATABASE",
-        "未做任何修改；请排除原因，并用 pg_dump --file=文件 数据库 导出结构和数据",
+        "remove the cause, and dump the schema and data with pg_dump --file=FILE DATABASE",
+        "请排除原因，并用 pg_dump --file=文件 数据库 导出结构和数据",
     )
-    what = Text("\n  ".join(line.en for line in lines), "\n  ".join(line.zh for line in lines))
-    return InputInvalid(what, code="dump-invalid", where=database, fix=fix)
-
-
-def _describe_obstacle(what: Text, line: int, detail: str) -> Text:
-    if line:
-        what = Text(f"line {line}: {what.en}", f"第 {line} 行：{what.zh}")
-    return Text(f"{what.en}: {make_printable(detail)}", f"{what.zh}：{make_printable(detail)}") if detail else what
+    return build_obstacles_error(database, lines, [fix])
