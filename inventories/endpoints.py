@@ -62,7 +62,7 @@ def list_instances(registry: HostRegistry, application: DeclaredApplication) -> 
 
 def _list_self_managed_servers(registry: HostRegistry, application: DeclaredApplication) -> list[tuple[str, str, str]]:
     cloud = registry.cloud
-    zone = cloud.templates[application.spec.template].zone
+    zone = cloud.get_template(application.spec).zone
     owner, servers = name_address_owner(application.key), []
     for site in cloud.sites_of(application.department):
         planned = fixed_addresses(cloud, registry.addresses, application.department, zone, site)

@@ -56,7 +56,7 @@ def application_ingress(cloud: Cloud, application: DeclaredApplication) -> tuple
 
     They allow the application's `port` and the ports under its template's `openings`.
     """
-    openings = cloud.templates[application.spec.template].openings
+    openings = cloud.get_template(application.spec).openings
     return (*list_self_managed_ingress(cloud, application), *declared_ingress(openings))
 
 
@@ -123,7 +123,7 @@ def resolve_flow_source(source: str, cloud: Cloud, addresses: AddressPlan) -> tu
         return tuple(str(addresses.subnet(zone, site, name)) for zone in zones for site in cloud.sites_of(name))
     application = find_application(cloud, name)
     assert application is not None
-    zone = cloud.templates[application.spec.template].zone
+    zone = cloud.get_template(application.spec).zone
     wanted = name if application.is_managed else name_address_owner(application.key)
     return tuple(
         f"{address}/32"

@@ -157,7 +157,7 @@ def _list_role_assignments(cloud: Cloud, site: Site) -> tuple[RoleAssignmentInpu
 
 def _security_groups(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> Iterator[SecurityGroup]:
     for application in _list_self_managed(cloud, department):
-        location = ServerLocation(site, department, cloud.templates[application.spec.template].zone)
+        location = ServerLocation(site, department, cloud.get_template(application.spec).zone)
         needs = ingress_rules.application_ingress(cloud, application)
         if rules := ingress_rules.resolve_ingress_rules(needs, cloud, addresses, location):
             yield SecurityGroup(application.name, rules)
@@ -182,22 +182,24 @@ def _service_group_name(service: str) -> str:
 
 
 def _list_self_managed(cloud: Cloud, department: str) -> list[DeclaredApplication]:
-    """Return the applications that a department installs itself, sorted by name.
+    """Return the applications that a department installs itself on servers of this cloud, sorted by name.
 
     Applications that govcloud manages are omitted, because they are built as services.
     """
     applications = sorted(cloud.departments[department].applications.items())
-    return [DeclaredApplication(department, key, spec) for key, spec in applications if spec.program is None]
+    return [
+        DeclaredApplication(department, key, spec) for key, spec in applications if spec.template and not spec.program
+    ]
 
 
 def _application_sets(
     cloud: Cloud, addresses: AddressPlan, department: str, site: str, groups: Container[str]
 ) -> Iterator[ServerSet]:
     applications = _list_self_managed(cloud, department)
-    zones = dict.fromkeys(cloud.templates[application.spec.template].zone for application in applications)
+    zones = dict.fromkeys(cloud.get_template(application.spec).zone for application in applications)
     planned = {zone: fixed_addresses(cloud, addresses, department, zone, site) for zone in zones}
     for application in applications:
-        template, owner = cloud.templates[application.spec.template], name_address_owner(application.key)
+        template, owner = cloud.get_template(application.spec), name_address_owner(application.key)
         opened = (application.name,) if application.name in groups else ()
         yield ServerSet(
             name=application.name,
@@ -237,7 +239,7 @@ def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Serv
             image=service.image,
             groups=(base_group_name(cloud.name), *opened),
             volume_gb=service.volume_gb,
-            floating=application is not None and cloud.templates[application.spec.template].floating,
+            floating=application is not None and cloud.get_template(application.spec).floating,
             servers=tuple(ServerInput(host, planned[name, n]) for n, host in enumerate(hosts, 1)),
             entered=cloud.sites[site].access.floating,
         )

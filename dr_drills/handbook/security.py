@@ -8,6 +8,7 @@ from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText,
 from dr_drills.papers.verification import RESULT_LABELS
 from dr_drills.papers.wording import NOT_DECLARED, RESULT, capitalize, join_names, label_value, name_site
 from govcloud.text import Text
+from topology.derived.applications import list_applications
 from topology.formats.assessment_report import AssessmentReport
 from topology.model import Cloud, Service, Template
 from topology.standards import gbt22239
@@ -74,6 +75,12 @@ def _build_ingress_table(cloud: Cloud) -> GridTable:
         [flow.target, f"{', '.join(flow.ports)}/{flow.protocol}", systems.get(flow.source, flow.source)]
         for flow in cloud.network_flows.values()
         if flow.target not in systems
+    ]
+    rows += [
+        [f"{need.service} ({one.current_name})", Text("Client port", "客户端端口"), (sources | systems)[client]]
+        for one in list_applications(cloud)
+        for client in one.spec.clients
+        for need in one.list_needs("database", "bucket")
     ]
     columns = [
         (Text("Template, service or application", "模板、服务或应用"), 48),

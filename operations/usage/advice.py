@@ -124,7 +124,5 @@ def _find_minimum_ram_gb(cloud: Cloud, servers: ServerSet) -> int:
             return servers.flavor.ram_gb
         image = service.image
     else:
-        image = cloud.templates[
-            cloud.departments[servers.department].applications[str(servers.path[-1])].template
-        ].image
+        image = cloud.get_template(cloud.departments[servers.department].applications[str(servers.path[-1])]).image
     return max(1, ceil(cloud.images[image].min_ram_mb / MIB_PER_GIB))

@@ -83,7 +83,7 @@ def _list_self_managed_servers(cloud: Cloud, department: str, held: Container[st
     for key, application in cloud.departments[department].applications.items():
         if application.template not in cloud.templates:
             continue
-        zone = cloud.templates[application.template].zone
+        zone = cloud.get_template(application).zone
         is_fixed = application.port is not None or f"{department}-{key}" in list_source_applications(cloud)
         for site in cloud.sites_of(department):
             for number in range(1, cloud.servers_of(application, site) + 1):

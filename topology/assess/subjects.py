@@ -98,7 +98,7 @@ def _group_applications(cloud: Cloud, protection: tuple[Protection, ...]) -> Ite
         if not own:
             continue
         shared = SubjectProtection(one.state, one.cause, keeps_data=spec.data != "none" or len(model.servers) > 1)
-        has_volumes = cloud.templates[spec.template].volume_gb > 0
+        has_volumes = cloud.get_template(spec).volume_gb > 0
         key = spec.tier, model, own, shared, has_volumes
         if key not in groups:
             subject = AssessedSubject(APPLICATION, (), spec.tier, model, host_groups, has_volumes, protection=shared)

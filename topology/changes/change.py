@@ -98,7 +98,7 @@ class WorkloadChange(NamedTuple):
             return (*self.new.path, *keys)
         template = self.new.application.spec.template
         is_same = template == self.old.application.spec.template
-        return ("templates", template, *keys) if is_same else (*self.new.path, "template")
+        return ("templates", template, *keys) if template and is_same else (*self.new.path, "template")
 
 
 @dataclass(frozen=True)
@@ -176,7 +176,7 @@ def _list_workloads(cloud: Cloud) -> Iterator[Workload]:
         zone = context.zone(service)
         yield Workload(name, ("services", name), service.kind, service.department, service.tier, zone, service, servers)
     for one in list_applications(cloud):
-        template = cloud.templates[one.spec.template]
+        template = cloud.get_template(one.spec)
         counts = {site: cloud.count_instances(one.spec, site) for site in cloud.sites_of(one.department)}
         servers = {site: count for site, count in counts.items() if count}
         name, tier = one.current_name, one.spec.tier

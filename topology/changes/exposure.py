@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from ipaddress import IPv4Network
+from ipaddress import IPv4Network, collapse_addresses
 
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, Workload, WorkloadChange, pair_entries
 from topology.changes.rules import LOST_ACCESS, WIDER_EXPOSURE
+from topology.derived.application_traffic import list_client_networks, list_source_zones
+from topology.derived.applications import DeclaredApplication, list_applications
 from topology.derived.service_kind import ANY, DEPARTMENT
 from topology.diagnostics.rules import Path
-from topology.model import Site
+from topology.model import Cloud, Site
 from topology.review.ingress import ENCRYPTED_PORTS, WEB_PORTS
 
 MAX_MANAGEMENT_GROWTH_BITS = 3
@@ -27,11 +29,44 @@ def find_changed_exposure(change: TopologyChange) -> Iterator[Harm]:
         if old.spec.tls and not new.spec.tls:
             message = Text(f"{new.current_name} no longer serves HTTPS", f"{new.current_name} 不再提供 HTTPS")
             yield Harm(WIDER_EXPOSURE, (*new.path, "tls"), message)
+    yield from _find_changed_clients(change)
     yield from _find_wider_management(change)
     yield from _find_withdrawn_facts(change)
     for name, old_site, new_site in change.pair_sites():
         yield from _find_exposed_ssh(name, old_site, new_site)
         yield from _find_locked_out_operators(change, name)
+
+
+def _find_changed_clients(change: TopologyChange) -> Iterator[Harm]:
+    """Yield a warning if `clients` opens a shared service to more outside addresses, and a note if it drops some."""
+    for one, service, network in _list_added_clients(change.before, change.after):
+        message = Text(f"{network} gains access to {service}", f"{network} 将获得对 {service} 的访问权限")
+        yield Harm(WIDER_EXPOSURE, (*one.path, "clients"), message)
+    lost = [(one, str(network)) for one, _, network in _list_added_clients(change.after, change.before)]
+    for old, new in change.pair_applications():
+        if old.spec.clients or new.spec.clients:
+            kept = list_source_zones(change.after, new)
+            lost += ((new, zone) for zone in list_source_zones(change.before, old) if zone not in kept)
+    for one, source in lost:
+        name = one.current_name
+        message = Text(f"clients of {name} in {source} may lose access", f"{name} 位于 {source} 的客户端可能无法再访问")
+        yield Harm(LOST_ACCESS.as_note(), (*one.path, "clients"), message)
+
+
+def _list_outside_clients(cloud: Cloud) -> Iterator[tuple[DeclaredApplication, str, IPv4Network]]:
+    for one in list_applications(cloud):
+        for network in list_client_networks(cloud, one):
+            yield from ((one, need.service, network) for need in one.list_needs() if need.service)
+
+
+def _list_added_clients(old: Cloud, new: Cloud) -> Iterator[tuple[DeclaredApplication, str, IPv4Network]]:
+    """Yield (application, service, network) for each outside network that a service admits only in `new`."""
+    admitted: dict[str, set[IPv4Network]] = {}
+    for _, service, network in _list_outside_clients(old):
+        admitted.setdefault(service, set()).add(network)
+    for one, service, network in _list_outside_clients(new):
+        if not any(map(network.subnet_of, collapse_addresses(admitted.get(service, ())))):
+            yield one, service, network
 
 
 def _find_withdrawn_facts(change: TopologyChange) -> Iterator[Harm]:

@@ -43,7 +43,7 @@ def _is_narrow(cloud: Cloud, flow: ResolvedNetworkFlow) -> bool:
     """Return whether a flow admits few outside addresses, and to no database, console, login or isolated zone."""
     networks = flow.source.networks
     limit = MAX_ADMITTED_ADDRESSES if any(map(is_internet_range, networks)) else MAX_PRIVATE_ADDRESSES
-    zones = (cloud.zones[cloud.templates[one.spec.template].zone] for one in flow.target.applications)
+    zones = (cloud.zones[cloud.get_template(one.spec).zone] for one in flow.target.applications)
     return (
         sum(network.num_addresses for network in networks) <= limit
         and not find_non_public_port(flow.spec.protocol, flow.spec.port_ranges)

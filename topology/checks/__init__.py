@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import islice
 from typing import Any
 
+from topology.checks.application_clients import CLIENTS_CHECK
 from topology.checks.application_needs import NEED_CHECKS
 from topology.checks.application_probes import PROBE_CHECKS
 from topology.checks.application_programs import PROGRAM_CHECKS
@@ -39,6 +40,7 @@ CHECKS = (
     *RENAME_CHECKS,
     *SERVICE_CHECKS,
     *APPLICATION_CHECKS,
+    CLIENTS_CHECK,
     *NEED_CHECKS,
     *DATA_FLOW_CHECKS,
     *PROGRAM_CHECKS,

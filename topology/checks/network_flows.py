@@ -54,8 +54,14 @@ def _find_impossible_flows(cloud: Cloud) -> Iterator[Problem]:
         elif source.networks and target.networks:
             message = Text("neither end of the flow is in this cloud", "该访问关系的两端都不在本云中")
             yield Problem(flow.path, message, Text("remove the flow", "请删除该访问关系"))
+        elif name := next((end.name for end in (source, target) if end.runs_elsewhere), None):
+            message = Text(f"{name} has no servers in this cloud", f"{name} 在本云中没有服务器")
+            fix = Text("name the external system on which it runs", "请改为填写其所在的外部系统")
+            yield Problem(flow.path, message, fix)
         elif not target.networks and not target.applications:
-            message = Text(f"{flow.spec.target} has no applications", f"{flow.spec.target} 没有应用")
+            message = Text(
+                f"{flow.spec.target} has no applications with servers", f"{flow.spec.target} 没有带服务器的应用"
+            )
             fix = Text("to open a port of a service, use its `openings`", "如需开放服务的端口，请使用其 `openings`")
             yield Problem((*flow.path, "target"), message, fix)
 
@@ -63,7 +69,7 @@ def _find_impossible_flows(cloud: Cloud) -> Iterator[Problem]:
 def _find_floating_sources(cloud: Cloud) -> Iterator[Problem]:
     """Yield a problem for each network flow whose clients all use floating IPs, which are not known in advance."""
     for flow in list_network_flows(cloud):
-        templates = [cloud.templates.get(one.spec.template) for one in flow.source.applications]
+        templates = [cloud.templates.get(one.spec.template or "") for one in flow.source.applications]
         if flow.target.applications and templates and all(one and one.floating for one in templates):
             message = Text(
                 f"{flow.spec.source} connects from floating IPs, which are not known before they are allocated",

@@ -12,7 +12,7 @@ from ipaddress import IPv4Network
 from topology.derived.applications import DeclaredApplication, find_application, find_dns_service, list_applications
 from topology.derived.cloud_cache import cache_per_cloud
 from topology.derived.network_flows import list_flow_ingress
-from topology.derived.service_kind import MANAGEMENT, SERVICE, KindIngressRule, select_services
+from topology.derived.service_kind import MANAGEMENT, NETWORK, SERVICE, KindIngressRule, select_services
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud
 
@@ -46,7 +46,7 @@ def get_service_zone(cloud: Cloud, service: str) -> str:
 
 def department_zones(cloud: Cloud, department: str) -> tuple[str, ...]:
     """Return the network zones that a department's applications and services use. They are the same at every site."""
-    used = {cloud.templates[a.template].zone for a in cloud.departments[department].applications.values()}
+    used = {cloud.get_template(a).zone for a in cloud.departments[department].applications.values()}
     used |= {get_service_zone(cloud, name) for name, one in cloud.services.items() if one.department == department}
     return tuple(zone for zone in cloud.zones if zone in used)
 
@@ -83,9 +83,17 @@ def list_source_zones(cloud: Cloud, application: DeclaredApplication) -> tuple[s
 
     The router translates a server's address to its floating IP for every destination outside its own subnet.
     """
-    template = cloud.templates[application.spec.template]
+    if not application.spec.template:
+        return tuple(name for name in application.spec.clients if name in cloud.zones)
+    template = cloud.get_template(application.spec)
     edges = [name for name, zone in cloud.zones.items() if zone.kind == "edge"] if template.floating else []
     return (template.zone, *edges[:1])
+
+
+def list_client_networks(cloud: Cloud, application: DeclaredApplication) -> tuple[IPv4Network, ...]:
+    """Return the networks of the external systems among an application's `clients`."""
+    systems = filter(None, map(cloud.external_systems.get, application.spec.clients))
+    return tuple(network for system in systems for network in system.networks)
 
 
 def list_floating_host_ranges(cloud: Cloud) -> tuple[IPv4Network, ...]:
@@ -98,16 +106,15 @@ def list_floating_host_ranges(cloud: Cloud) -> tuple[IPv4Network, ...]:
 def admit_applications(
     cloud: Cloud, applications: Iterable[DeclaredApplication], port: int, open_zone: str = ""
 ) -> Iterator[KindIngressRule]:
-    """Yield the ingress rules that open `port` to the zones of the given applications.
+    """Yield the ingress rules that open `port` to the zones and external clients of the given applications.
 
     `open_zone` is skipped, because the port is already open to that zone.
     """
-    zones = dict.fromkeys(zone for application in applications for zone in list_source_zones(cloud, application))
-    yield from (
-        KindIngressRule("tcp", port, NAMED_ZONE + zone, "applications that need it")
-        for zone in zones
-        if zone != open_zone
-    )
+    sources: list[str] = []
+    for application in applications:
+        sources += (NAMED_ZONE + zone for zone in list_source_zones(cloud, application) if zone != open_zone)
+        sources += (f"{NETWORK}{network}" for network in list_client_networks(cloud, application))
+    yield from (KindIngressRule("tcp", port, source, "applications that need it") for source in dict.fromkeys(sources))
 
 
 def admit_other_zones(

@@ -27,6 +27,10 @@ class FlowEnd:
     networks: tuple[IPv4Network, ...] = ()
 
     @property
+    def runs_elsewhere(self) -> bool:
+        return any(one.spec.clients for one in self.applications)
+
+    @property
     def rule_sources(self) -> tuple[str, ...]:
         """The sources of the ingress rules that admit this end."""
         if self.networks:
@@ -69,7 +73,11 @@ def find_flow_ends(cloud: Cloud, text: str) -> list[FlowEnd]:
         ends.append(FlowEnd("application", application.name, (application,)))
     if (department := cloud.current_names.reverse.translate_department(text)) in cloud.departments:
         declared = cloud.departments[department].applications.items()
-        owned = tuple(DeclaredApplication(department, key, spec, cloud.current_names) for key, spec in declared)
+        owned = tuple(
+            DeclaredApplication(department, key, spec, cloud.current_names)
+            for key, spec in declared
+            if not spec.clients
+        )
         ends.append(FlowEnd("department", department, owned))
     if system := cloud.external_systems.get(text):
         ends.append(FlowEnd("external", text, networks=system.networks))

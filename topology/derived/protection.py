@@ -136,7 +136,7 @@ def list_data_needs(application: DeclaredApplication) -> tuple[ResolvedNeed, ...
 def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
     """Return an application's disaster recovery protection, ignoring the applications that it depends on."""
     spec, data_needs = application.spec, list_data_needs(application)
-    template = cloud.templates.get(spec.template)
+    template = cloud.templates.get(spec.template or "")
     if spec.data is None and template and template.volume_gb:
         reason = Text(
             f"nothing replicates its {template.volume_gb} GB volume to another site",
@@ -203,7 +203,9 @@ def _assess_probe(application: DeclaredApplication) -> Protection:
     reason = Text(
         "its data is replicated, but no probe writes a record and reads it back", "数据有副本，但没有探测写入记录并读回"
     )
-    return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.NO_PROBE, reason, _ADD_TRANSACTION)
+    # Without servers, only an `sql` step can run.
+    fix = _ADD_TRANSACTION if application.spec.template or application.list_needs("database") else NOTHING
+    return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.NO_PROBE, reason, fix)
 
 
 class _ProtectionResolver:

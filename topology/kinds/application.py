@@ -139,7 +139,7 @@ class ApplicationModelBuilder:
             is_managed=application.is_managed,
             is_routed=application.is_routed,
             single_start_s=spec.program.start_timeout if spec.program and spec.run == "one" else None,
-            has_unreplicated_volume=spec.data is None and self._cloud.templates[spec.template].volume_gb > 0,
+            has_unreplicated_volume=spec.data is None and self._cloud.get_template(spec).volume_gb > 0,
             caches=tuple(self._add_cache(need.cache, hosts) for need in spec.needs.values() if need.cache),
         )
 

@@ -57,6 +57,11 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "应用在本部门首次部署时的名称。其服务器、数据和域名沿用该名称，因此须一直保留此键。",
         ),
         "template": Text("The server template, one of `templates`.", "所用模板，取自 `templates`。"),
+        "clients": Text(
+            "Instead of `template`, for an application that runs elsewhere: the tenant zones and `external_systems` "
+            "from which it connects to its databases and buckets.",
+            "在别处运行的应用以此代替 `template`：它从哪些租户网络区和 `external_systems` 连接其数据库和存储桶。",
+        ),
         "tier": Text("The service tier, one of `tiers`.", "服务等级，取自 `tiers`。"),
         "title": Text("The display name.", "显示名称。"),
         "count": Text("Servers at each active site; overrides the template.", "每个生产中心的台数，替代模板的值。"),

@@ -67,7 +67,7 @@ from topology.model.values import (
     Titles,
     Webhook,
 )
-from topology.model.workloads import Department, FlavorSize, Opening, Quota, Service, ServiceKind, Template
+from topology.model.workloads import NO_SERVERS, Department, FlavorSize, Opening, Quota, Service, ServiceKind, Template
 
 # The model's other parts and the value types are part of this module's interface.
 __all__ = [
@@ -226,7 +226,7 @@ class Cloud(Strict):
         return serialize(translate_departments(self.departments, self.current_names))
 
     def _derive_service(self, department: str, application: Application) -> Service:
-        template = self.templates[application.template]
+        template = self.get_template(application)
         holders = (need.provider for need in application.needs.values())
         counts = {site: self.count_instances(application, site) for site in self.sites_of(department)}
         return Service.model_construct(
@@ -296,6 +296,10 @@ class Cloud(Strict):
         given = (site.external[zone].cidr for site in self.sites.values() if zone in site.external)
         return tuple(dict.fromkeys(net for net in (own, *given) if net is not None))
 
+    def get_template(self, application: Application) -> Template:
+        """Return an application's server template. If it runs elsewhere, that has no servers, zone or volume."""
+        return self.templates[application.template] if application.template else NO_SERVERS
+
     def servers_of(self, application: Application, site: str) -> int:
         """Return a self-managed application's number of servers at a site; 0 for a managed application.
 
@@ -305,7 +309,7 @@ class Cloud(Strict):
 
     def count_instances(self, application: Application, site: str) -> int:
         """Return how many servers run an application at a site, whether it is managed or not."""
-        template = self.templates[application.template]
+        template = self.get_template(application)
         if self.sites[site].role is SiteRole.ACTIVE:
             return template.count if application.count is None else application.count
         return template.dr_count if application.dr_count is None else application.dr_count

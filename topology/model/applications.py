@@ -189,9 +189,12 @@ class Application(Strict):
 
     `count` (servers per active site) and `dr_count` (servers per DR site) override the template's values if set.
     With a `program` the application is managed: govcloud installs and runs it. Without one it is self-managed.
+    An application that runs elsewhere has no template. Its `clients` are the zones and external systems that it
+    connects from.
     """
 
-    template: Name
+    template: Name | None = None
+    clients: Annotated[tuple[Name, ...], Field(max_length=16)] = ()
     tier: Name
     title: Titles = Titles()
     renamed_from: Name | None = None

@@ -59,6 +59,9 @@ class Template(Strict):
     title: Titles = Titles()
 
 
+NO_SERVERS = Template.model_construct(flavor=FlavorSize.model_construct(vcpus=0, ram_gb=0, disk_gb=0), count=0, zone="")
+
+
 class Service(Strict):
     """A replicated shared service. `placement` is servers per site; `sync` selects synchronous replication.
 

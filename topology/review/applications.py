@@ -22,7 +22,7 @@ def _find_unprotected_volumes(context: ReviewContext) -> Iterator[Problem]:
     for one in context.protection:
         application = one.application
         is_unreplicated = one.state is ProtectionState.UNPROTECTED and one.cause is not ProtectionCause.NO_HISTORY
-        if is_unreplicated and cloud.templates[application.spec.template].volume_gb:
+        if is_unreplicated and cloud.get_template(application.spec).volume_gb:
             title, tier = application.title, application.spec.tier
             message = Text(
                 f"{title.en} is unprotected: {one.reason.en}; losing a site can violate the RPO of tier {tier}",
@@ -48,7 +48,7 @@ def _find_closed_applications(context: ReviewContext) -> Iterator[Problem]:
     """Yield a problem for each application whose port is opened by neither its template nor a network flow."""
     for application in list_applications(context.cloud):
         name, title = application.spec.template, application.title
-        template = context.cloud.templates[name]
+        template = context.cloud.get_template(application.spec)
         port = HTTPS_PORT if application.is_managed else application.spec.port
         is_open = any((one.port, one.protocol) == (port, "tcp") for one in template.openings) or any(
             rule.protocol == "tcp" and rule.port and port in range(rule.port, (rule.last_port or rule.port) + 1)

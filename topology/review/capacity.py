@@ -70,7 +70,7 @@ def _report_oversized_server(cloud: Cloud, one: ServerSet, key: str) -> Problem:
     section, name, *rest = map(str, one.path)
     owner: Path = (section, name)
     if rest:
-        owner = ("templates", cloud.departments[name].applications[rest[1]].template)
+        owner = ("templates", str(cloud.departments[name].applications[rest[1]].template))
     path = (*owner, "volume_gb") if key == "disk_gb" else (*owner, "flavor", key)
     size = _get_server_size(one, key)
     message = Text(
@@ -102,7 +102,7 @@ def _count_security_group_rules(cloud: Cloud, sets: Iterable[ServerSet]) -> int:
         else:
             key = str(one.path[-1])
             application = DeclaredApplication(one.department, key, cloud.departments[one.department].applications[key])
-            rules = len(set(cloud.templates[application.spec.template].openings))
+            rules = len(set(cloud.get_template(application.spec).openings))
             rules += len(set(list_self_managed_ingress(cloud, application)))
         total += rules + DEFAULT_RULES * bool(rules)
     return total

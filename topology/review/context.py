@@ -191,7 +191,9 @@ def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
     for name, department in cloud.departments.items():
         for site in cloud.sites_of(name):
             for title, application in department.applications.items():
-                shape = cloud.templates[application.template]
+                if not application.template:
+                    continue
+                shape = cloud.get_template(application)
                 yield ServerSet(
                     ("departments", name, "applications", title),
                     name,

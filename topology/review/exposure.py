@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
+from topology.derived.application_traffic import list_client_networks
 from topology.derived.applications import list_applications
 from topology.derived.network_flows import list_network_flows
 from topology.derived.service_kind import get_kind_spec
@@ -74,6 +75,15 @@ def _find_wide_flows(context: ReviewContext) -> Iterator[Problem]:
                 "admit only the clients' addresses, or open fewer ports", "请只放行客户端的地址，或减少开放的端口"
             )
             yield Problem((*flow.path, "source"), message, fix)
+    for application in list_applications(context.cloud):
+        count = sum(network.num_addresses for network in list_client_networks(context.cloud, application))
+        if count > MAX_ADMITTED_ADDRESSES:
+            message = Text(
+                f"the services with the data of {application.current_name} are open to {count:,} outside addresses",
+                f"保存 {application.current_name} 数据的服务对 {count:,} 个云外地址开放",
+            )
+            fix = Text("name an external system that has only the clients' addresses", "请填写仅含客户端地址的外部系统")
+            yield Problem((*application.path, "clients"), message, fix)
 
 
 def _find_flows_with_many_ports(context: ReviewContext) -> Iterator[Problem]:
@@ -194,12 +204,14 @@ def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
     cloud, isolated = context.cloud, _list_zones(context.cloud, "isolated")
     crossings: dict[tuple[str, str], None] = {}
     for application in list_applications(cloud) if isolated else ():
-        template = cloud.templates[application.spec.template]
+        template = cloud.get_template(application.spec)
         for service in filter(None, (need.service for need in application.spec.needs.values())):
             is_inside = context.zone(cloud.services[service]) in isolated
-            leaves = template.zone in isolated and not is_inside
-            if leaves or (template.floating and is_inside and template.zone not in isolated):
-                crossings[service, template.zone] = None
+            for source in application.spec.clients or (template.zone,):
+                is_outside = template.floating or source not in cloud.zones
+                leaves = source in isolated and not is_inside
+                if leaves or (is_outside and is_inside and source not in isolated):
+                    crossings[service, source] = None
     for service, zone in crossings:
         own = context.zone(cloud.services[service])
         message = Text(
@@ -207,6 +219,8 @@ def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
             f"{zone} 中的应用将数据保存在 {service}，使该网络区与 {own} 相通",
         )
         fix = Text(f"give those applications a service in {zone}", f"请为这些应用在 {zone} 中另设服务")
+        if zone not in cloud.zones:
+            fix = Text(f"give those applications a service outside {own}", f"请为这些应用在 {own} 之外另设服务")
         yield Problem(("services", service, "zone"), message, fix)
 
 
@@ -284,8 +298,8 @@ EXPOSURE_REVIEWS = (
     ),
     warning_rule(
         "T890",
-        "A network flow opens database and management ports to at most 256 addresses.",
-        "网络访问关系至多向 256 个地址开放数据库与管理端口。",
+        "Network flows and `clients` open database and management ports to at most 256 outside addresses.",
+        "网络访问关系与 `clients` 至多向 256 个云外地址开放数据库与管理端口。",
         _find_wide_flows,
     ),
     warning_rule(

@@ -136,7 +136,7 @@ def _find_single_site_platform_services(context: ReviewContext) -> Iterator[Prob
 def _find_false_data_claims(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
     for application in list_applications(cloud):
-        spec, template = application.spec, cloud.templates[application.spec.template]
+        spec, template = application.spec, cloud.get_template(application.spec)
         if spec.data == "none" and template.volume_gb and (product := find_database_product(template.openings)):
             message = Text(
                 f"the application claims to keep no data, but its servers run {product} and have a volume",

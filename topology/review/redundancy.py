@@ -103,13 +103,22 @@ def _find_tier_needing_second_city(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_workloads_without_servers(context: ReviewContext) -> Iterator[Problem]:
     for path, _, _, sites in context.tiered_workloads:
-        if not sites:
-            message = Text("this workload has no server at any site", "它在任何中心都没有服务器")
-            fix = Text(
-                "raise count, or add an active site to its department's sites",
-                "请增大 count，或让所属部门入驻生产中心",
-            )
-            yield Problem(path, message, fix)
+        if sites:
+            continue
+        fix = Text(
+            "raise count, or add an active site to its department's sites", "请增大 count，或让所属部门入驻生产中心"
+        )
+        if path[0] == "departments":
+            spec = context.cloud.departments[str(path[1])].applications[str(path[3])]
+            if spec.clients:
+                continue
+            if any(need.service for need in spec.needs.values()):
+                key = f"`clients: [{context.cloud.get_template(spec).zone}]`"
+                fix = Text(
+                    f"if it runs elsewhere, replace `template` and any counts with {key}",
+                    f"若它在别处运行，请将 `template` 及台数替换为 {key}",
+                )
+        yield Problem(path, Text("this workload has no server at any site", "它在任何中心都没有服务器"), fix)
 
 
 def _find_services_outside_department(context: ReviewContext) -> Iterator[Problem]:
@@ -298,8 +307,8 @@ REDUNDANCY_REVIEWS = (
     ),
     warning_rule(
         "T534",
-        "Every declared application has at least one server.",
-        "已声明的应用须至少有一台服务器。",
+        "Every application with a template has at least one server.",
+        "设有模板的应用须至少有一台服务器。",
         _find_workloads_without_servers,
     ),
     error_rule(

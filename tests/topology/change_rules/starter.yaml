@@ -67,3 +67,9 @@ power-feed-removed: {stopped: T725, set: {sites.west.power: null}}
 slow-failover: {stopped: T722, set: {tiers.critical.failover: null}}
 new-power-control: {stopped: T739, set: {sites.east.power_off: {command: [/opt/power, "off"], query: [/usr/bin/ping]}}}
 spare-link-of-the-same-carrier: {stopped: T502, set: {links.+: {between: [east, remote], kind: vpn, latency_ms: 20, bandwidth_mbps: 200, carrier: carrier-a}}}
+clients-in-a-zone: {set: {health.archive: &archive {clients: [extranet], tier: critical, needs: {db: {database: records, size_gb: 1}}}}}
+clients-outside: {stopped: T726, set: &outside {external_systems: {clinic: {networks: [10.200.8.0/28]}}, health.archive: *archive, health.archive.clients: [clinic]}}
+clients-widened: {stopped: T726, base: *outside, set: {external_systems.clinic.networks: [10.200.8.0/27]}}
+clients-narrowed: {base: *outside, set: {external_systems.clinic.networks: [10.200.8.0/29]}}
+clients-replace-no-servers: {base: {health.archive: {template: small-app, count: 0, tier: critical, needs: {db: {database: records, size_gb: 1}}}}, set: {health.archive: *archive}}
+clients-replace-servers: {stopped: T703, set: {health.booking: *archive}}
