@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
+import shlex
 import shutil
 from collections.abc import Iterator, Mapping
+from copy import deepcopy
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Any
@@ -37,7 +40,7 @@ OPTION_BY_KIND = {ANY_DATABASE: "--database", "object-store": "--store", "dns": 
 class ApplicationFolder:
     """A ready-made application read from a folder with `application.yaml` and `files/`.
 
-    `spec` has placeholders for the template and the tier, which depend on the cloud.
+    `spec` has placeholders for the template and the tier, which depend on the cloud, and for omitted checksums.
     """
 
     path: Path
@@ -81,19 +84,51 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
             )
             fix = Text(f"remove it, and use --{key}", f"请删除该键，改用 --{key}")
             raise InputInvalid(what, code="application-folder-invalid", where=str(places.key((key,))), fix=fix)
-    spec = parse_application({**document.data, "template": "template", "tier": "tier"}, places)
+    spec = parse_application(_add_placeholders(document.data), places)
     files = read_program_files(folder, spec.program) if spec.program else ()
     # Installing govcloud compiles the Python files of its examples, and the results are not part of a program.
     files = tuple(file for file in files if "/__pycache__/" not in file.path)
-    found = ApplicationFolder(folder, decode(source.name, source.content)[0], places, spec, files)
-    for index, name in found.artifact_files.items():
-        artifact = folder / name
-        if not (artifact.is_file() and artifact.resolve().is_relative_to(folder.resolve())):
-            what = Text(f"the artifact {name} is not a file inside this folder", f"制品 {name} 不是该文件夹之内的文件")
-            fix = Text("put the file there, or give its `url` instead", "请将文件放到该处，或改为填写 `url`")
-            where = str(places.value(("program", "artifacts", index, "file")))
-            raise InputInvalid(what, code="application-folder-invalid", where=where, fix=fix)
-    return found
+    return ApplicationFolder(folder, decode(source.name, source.content)[0], places, spec, files)
+
+
+def _add_placeholders(description: dict[str, Any]) -> dict[str, Any]:
+    """Return a description with the required keys that `app add` fills in. It has not been validated yet."""
+    completed = deepcopy(description) | {"template": "template", "tier": "tier"}
+    match completed:
+        case {"program": {"artifacts": [*artifacts]}}:
+            for artifact in artifacts:
+                if isinstance(artifact, dict) and "file" in artifact:
+                    artifact.setdefault("sha256", "0" * 64)
+    return completed
+
+
+def _locate_artifact(source: ApplicationFolder, index: int) -> Path:
+    """Return the file of a local artifact. Raises InputInvalid, with the build command if the folder has one."""
+    folder, name = source.path, source.artifact_files[index]
+    artifact = folder / name
+    if artifact.is_file() and artifact.resolve().is_relative_to(folder.resolve()):
+        return artifact
+    what = Text(f"the artifact {name} is not a file inside this folder", f"制品 {name} 不是该文件夹之内的文件")
+    fix = Text("build or copy the file there, or give its `url` instead", "请将文件构建或复制到该处，或改为填写 `url`")
+    if (folder / "pom.xml").is_file() and not artifact.exists():
+        quoted = shlex.quote(printable_path(folder))
+        command = f"mvn -f {quoted} package"
+        if folder.parent == EXAMPLES_FOLDER:  # an installation may be read-only
+            command, quoted = f"cp -r {quoted} . && mvn -f {folder.name} package", folder.name
+        fix = Text(
+            f"build it with `{command}`, then use `--from {quoted}`",
+            f"请先用 `{command}` 构建，再使用 `--from {quoted}`",
+        )
+    where = str(source.places.value(("program", "artifacts", index, "file")))
+    raise InputInvalid(what, code="application-folder-invalid", where=where, fix=fix)
+
+
+def _compute_missing_checksums(source: ApplicationFolder) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the key path and value of each checksum that the description omits. Every local artifact must exist."""
+    for index in source.artifact_files:
+        with _locate_artifact(source, index).open("rb") as file:
+            if "sha256" not in source.places.data["program"]["artifacts"][index]:
+                yield ("program", "artifacts", index, "sha256"), hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | None = None) -> str:
@@ -159,7 +194,7 @@ def adapt_description(
     text = source.text
     for path, value in changes.items():
         text = replace_value(text, path, value)
-    for keys, setting in settings.items():
+    for keys, setting in (*_compute_missing_checksums(source), *settings.items()):
         text = set_value(text, keys, setting)
     adapted = parse_yaml(TopologyFile(source.path, source.places.file, text.encode()), _SECTION)
     return adapted.data, list_block_lines(text)

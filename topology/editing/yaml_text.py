@@ -76,7 +76,7 @@ def replace_value(text: str, path: Path, value: Any) -> str:
     return text[: node.start] + render_flow(value) + text[node.end :]
 
 
-def set_value(text: str, path: Sequence[str], value: Any) -> str:
+def set_value(text: str, path: Sequence[str | int], value: Any) -> str:
     """Return the YAML text with a value at a key path, which may or may not exist."""
     text = _unshare_path(text, tuple(path))
     exists = len(_follow_path(_compose(text), tuple(path))) > len(path)
@@ -91,7 +91,7 @@ def list_block_lines(text: str) -> list[str]:
     return _LINE_BREAK.split(text[root.children[0].start : _find_line_end(text, root.end)])
 
 
-def insert_entry(text: str, path: Sequence[str], value: Any, block_lines: Sequence[str] = ()) -> str:
+def insert_entry(text: str, path: Sequence[str | int], value: Any, block_lines: Sequence[str] = ()) -> str:
     """Return the YAML text with a new last entry at the key path `path`, creating any missing parent mappings.
 
     Inside a block mapping the value is written as `block_lines`, if there are any; otherwise it is one line.
@@ -116,11 +116,11 @@ def insert_entry(text: str, path: Sequence[str], value: Any, block_lines: Sequen
     return f"{text[:start]}{'' if text[:start].endswith(':') else ':'} {entry}{text[parent.end :]}"
 
 
-def _nest(keys: Sequence[str], value: Any) -> Any:
+def _nest(keys: Sequence[str | int], value: Any) -> Any:
     return {keys[0]: _nest(keys[1:], value)} if keys else value
 
 
-def _render_block(keys: Sequence[str], value: Any, block_lines: Sequence[str], indent: int) -> list[str]:
+def _render_block(keys: Sequence[str | int], value: Any, block_lines: Sequence[str], indent: int) -> list[str]:
     key = render_flow(keys[0])
     inner = _render_block(keys[1:], value, block_lines, indent) if keys[1:] else block_lines
     return [f"{key}:", *_indent_lines(inner, indent)] if inner else [f"{key}: {render_flow(value)}"]
