@@ -1,5 +1,6 @@
 #!/bin/sh
 # Installs missing test dependencies from Debian, PyPI and conda-forge, without configuring or starting any server.
+# The tests that build Java programs run it with the argument `java`, which adds Maven and a JDK.
 set -eu
 umask 022 # servers run these programs under their own accounts
 tools=$PWD/.venv/tools # tests/conftest.py puts it on PATH
@@ -110,6 +111,10 @@ has chromium-headless-shell chromium chromium-browser google-chrome chrome || in
 has sysbench || installed="$installed sysbench"
 has shellcheck || installed="$installed shellcheck"
 has pre-commit || installed="$installed pre-commit"
+if [ "${1-}" = java ]; then
+    has mvn || installed="$installed maven"
+    has javac || installed="$installed default-jdk-headless"
+fi
 # The programs of MySQL and Redis hosts need Debian's own files. redis-tools has the server, but not its service.
 has /usr/bin/restic || installed="$installed restic"
 has /usr/bin/redis-check-rdb || installed="$installed redis-tools"

@@ -70,6 +70,9 @@ def test_example_application_has_no_finding(example: Path, tmp_path: Path) -> No
     needed = {key: service | hosts for key, service in services.items() if "database: mysql" in text}
     application = yaml.safe_load(text.replace("store: objects", "store: files")) | {"template": "small", "tier": "low"}
     shutil.copytree(example.with_name("files"), tmp_path / "files", ignore=shutil.ignore_patterns("__pycache__"))
+    for artifact in (one for one in application["program"].get("artifacts", ()) if "file" in one):
+        write_files(tmp_path, {artifact["file"]: CONTENT})
+        artifact["sha256"] = CHECKSUM
 
     assert review_prefecture(tmp_path, {**needed, NOTES: application}) == []
 

@@ -21,6 +21,7 @@ import pytest
 import cli
 from commands.registration import run_cli
 from govcloud.files import write_atomically
+from tests.examples.spring_boot import prepare_example
 from tests.topology.application_town import PLATFORM, TOWN, write_files, write_town
 from tests.topology.town import ROOT
 from topology.derived.program_files import read_program_files
@@ -251,9 +252,8 @@ def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path
     path = write_template(tmp_path / "mycity")[0]
     add_needed_services(path, example)
 
-    run(
-        "add", path, "health", "tickets", "--template", "small-app", "--tier", "standard", "--from", example.parent.name
-    )
+    source = prepare_example(example.parent.name, tmp_path)
+    run("add", path, "health", "tickets", "--template", "small-app", "--tier", "standard", "--from", source)
 
     listed = {one["name"]: (one["managed"], one["protection"]) for one in run("list", path)["applications"]}
     assert (listed["health-tickets"], listed["health-booking"]) == ((True, "protected"), (False, "unprotected"))
@@ -355,7 +355,7 @@ def test_added_example_passes_the_gate(run: Run, tmp_path: Path, example: str, c
     capsys.readouterr()
     options = ("--template", "small-app", "--tier", "standard", "--dr-count", 1, "--allow-drills", "all")
 
-    assert run("add", path, "health", "tickets", "--from", example, *options)["fits"]
+    assert run("add", path, "health", "tickets", "--from", prepare_example(example, tmp_path), *options)["fits"]
 
     assert run_cli(cli.app, ["validate", str(path), "--strict", "--base", "HEAD"]) == 0, capsys.readouterr()
 
