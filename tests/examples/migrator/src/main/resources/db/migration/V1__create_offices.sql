@@ -1,0 +1,2 @@
+CREATE TABLE offices (id int PRIMARY KEY);
+INSERT INTO offices VALUES (1);

@@ -1,0 +1,6 @@
+CREATE TABLE permits (id int NOT NULL, office int NOT NULL);
+ALTER TABLE permits ADD PRIMARY KEY (id);
+INSERT INTO permits VALUES (1, 1);
+ALTER TABLE permits DROP PRIMARY KEY;
+ALTER TABLE permits ADD PRIMARY KEY (id, office);
+INSERT INTO permits VALUES (1, 2);
