@@ -24,7 +24,9 @@ from govcloud.parallel import NoAnswer
 from govcloud.polling import wait_until
 from health.probes.application_agent import InstanceState, read_agent
 from health.probes.credentials import ProbeCredentials
+from health.probes.host_commands import create_host_runner
 from health.probes.http_client import RequestTimeouts
+from health.probes.step_timeouts import WARM_UP_S
 from health.probes.transaction import Presence, TransactionProbe
 from inventories.application_access import read_connection_details
 from inventories.applications import ApplicationInstance, DeployedApplication
@@ -154,10 +156,14 @@ class ApplicationCity:
         print(f"{name}: first record after {seconds:.0f} s;", *(f"{one.argv[0]} {one.seconds:.0f} s" for one in steps))
         return seconds
 
+    def create_probe(self, application: DeployedApplication) -> TransactionProbe:
+        runner = create_host_runner(self._open_inventory())
+        return TransactionProbe(application, self.read_credentials(), runner, warm_up_s=WARM_UP_S)
+
     def write_record(self, name: str) -> None:
         """Write a record through one ready instance, read it through every ready instance, and delete it."""
         application = self.read_application(name)
-        probe, ready = TransactionProbe(application, self.read_credentials()), list_ready_instances(application)
+        probe, ready = self.create_probe(application), list_ready_instances(application)
         assert ready, f"no instance of {name} is ready"
         receipt = probe.write(ready[0], secrets.token_hex(8))
         for instance in ready:
