@@ -216,7 +216,8 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     },
     "Probe": {
         "ready": Text(
-            "A path that answers 2xx while an instance can serve clients.", "实例可对外服务时返回 2xx 的路径。"
+            "A path that answers 2xx, with no error in a JSON body, while an instance can serve clients.",
+            "实例可对外服务时返回 2xx 且 JSON 响应体不含错误的路径。",
         ),
         "headers": Text("Headers for every HTTP step.", "每个 HTTP 步骤都发送的请求头。"),
         "login": Text(
