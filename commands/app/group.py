@@ -16,8 +16,9 @@ def add(
     path: o.Topology,
     department: a.Department,
     name: a.NewName,
-    template: a.Template,
     tier: a.Tier,
+    template: a.Template = None,
+    clients: a.Clients = None,
     source: a.SourceFolder = None,
     database: a.Database = None,
     store: a.Store = None,
@@ -30,7 +31,18 @@ def add(
     from topology.editing.add_application import NewApplication, add_application
 
     request = NewApplication(
-        department, name, template, tier, database, store, dns, source, dr_count, sizes or (), drills or ()
+        department,
+        name,
+        template,
+        tier,
+        database,
+        store,
+        dns,
+        source,
+        dr_count,
+        sizes or (),
+        drills or (),
+        clients or (),
     )
     return print_added_application(console, path, add_application(path, request))
 

@@ -11,7 +11,16 @@ Department = Annotated[str, build_argument("DEPARTMENT", "the department that ow
 NewName = Annotated[str, build_argument("NAME", "the application's name within its department", "应用在部门内的名称")]
 Name = Annotated[str, build_argument("APP", "DEPARTMENT-NAME, see `app list`", "部门-名称，见 `app list`")]
 NeedName = Annotated[str, build_argument("NEED", "a name under the application's `needs`", "应用 `needs` 下的名称")]
-Template = Annotated[str, build_option("--template", "the server template", "服务器模板", "T")]
+Template = Annotated[str | None, build_option("--template", "the server template", "服务器模板", "T")]
+Clients = Annotated[
+    list[str] | None,
+    build_option(
+        "--clients",
+        "instead of --template, if it runs elsewhere: a zone or external system that it connects from; repeatable",
+        "在别处运行时代替 --template：发起连接的网络区或外部系统；可重复",
+        "NAME",
+    ),
+]
 Tier = Annotated[str, build_option("--tier", "the service tier", "服务等级", "T")]
 SourceFolder = Annotated[
     Path | None,

@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+import cli
+from commands.registration import run_cli
 from stacks.shard_inputs import department_inputs
 from tests.topology.change_rules.test_starter import edit
 from topology.addressing.ledger import load_address_plan
@@ -81,3 +83,13 @@ def test_template_without_servers_is_advised_to_become_clients(tmp_path: Path) -
     (finding,) = validate([path], strict=True).findings
 
     assert (finding.id, "`clients: [extranet]`" in finding.fix.en) == ("T534", True)
+
+
+def test_app_add_takes_clients_instead_of_a_template(tmp_path: Path) -> None:
+    """Neither and both are usage errors."""
+    path = write_template(tmp_path, "mycity", "mysql")[0]
+    command = ["app", "add", str(path), "health", "archive", "--tier", "standard", "--database", "records"]
+    options = ([], ["--clients", "extranet", "--template", "small-app"], ["--clients", "extranet"])
+
+    assert [run_cli(cli.app, [*command, *more]) for more in options] == [2, 2, 0]
+    assert load_cloud(path).departments["health"].applications["archive"].clients == ("extranet",)

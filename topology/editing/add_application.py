@@ -62,7 +62,7 @@ class NewApplication:
 
     department: str
     name: str
-    template: str
+    template: str | None
     tier: str
     database: str | None = None
     store: str | None = None
@@ -71,6 +71,7 @@ class NewApplication:
     dr_count: int | None = None
     sizes: Sequence[str] = ()
     drills: Sequence[str] = ()
+    clients: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -130,13 +131,17 @@ def _hold_folder_lock(folder: Path) -> Iterator[None]:
 
 
 def _check_request(cloud: Cloud, request: NewApplication) -> None:
+    if (request.template is None) != bool(request.clients):
+        what = Text("give exactly one of --template and --clients", "须指定且只指定 --template 与 --clients 之一")
+        fix = Text("use --clients only if the application runs elsewhere", "仅当应用在别处运行时使用 --clients")
+        raise WrongUsage(what, code="application-request-invalid", fix=fix)
     departments = {cloud.current_names.translate_department(name): name for name in cloud.departments}
     for noun, name, known in (
         (Text("department", "部门"), request.department, departments),
         (Text("template", "模板"), request.template, cloud.templates),
         (Text("tier", "等级"), request.tier, cloud.tiers),
     ):
-        if name not in known:
+        if name is not None and name not in known:
             what = Text(f"there is no {noun.en} {name!r}", f"没有名为 {name!r} 的{noun.zh}")
             raise WrongUsage(what, code="application-request-invalid", where=cloud.name, fix=suggest_value(name, known))
     if not re.fullmatch(NAME_PATTERN, request.name):
@@ -157,7 +162,8 @@ def _build_entry(
     cloud: Cloud, request: NewApplication, source: ApplicationFolder | None, files_path: str
 ) -> tuple[dict[str, Any], list[str]]:
     """Return a new application's topology entry as data and as YAML lines; no lines if it is written on one line."""
-    entry: dict[str, Any] = {"template": request.template, "tier": request.tier}
+    entry: dict[str, Any] = {"clients": list(request.clients)} if request.clients else {"template": request.template}
+    entry["tier"] = request.tier
     chosen = {ANY_DATABASE: request.database, "object-store": request.store}
     if request.dns:
         entry["dns"] = choose_service(cloud, "dns", request.dns)
