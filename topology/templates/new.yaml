@@ -1,10 +1,11 @@
 # The topology of @NAME@: the whole cloud in one file. Edit it, then run:
 #
 #     govcloud validate @FILE@      reports all errors at once, each with its line and a fix
+#     govcloud bundle @FILE@        downloads the packages that the hosts install
 #     govcloud lab up @FILE@        runs these data centres on this machine
 #     govcloud deploy @FILE@        deploys this topology; `govcloud plan` previews the changes
 #
-# 整个政务云写在一个文件里：先改，再用上面三条命令校验、起实验环境、部署。
+# 整个政务云写在一个文件里：先改，再用上面的命令校验、下载软件包、起实验环境、部署。
 #
 # Names are a-z, 0-9 and -, and start with a letter. Only titles (title) are free text. Sizes are in GiB, durations
 # have a unit (30s, 15m, 4h, 7d). docs/reference/topology-language.md describes every key; `govcloud schema` prints a JSON Schema
