@@ -9,4 +9,4 @@ argument_specs:
       mysql_options: {type: dict, required: true, description: The server options that the topology decides.}
       mysql_backup: {type: dict, required: true, description: "The object store's servers, account and bucket, and the days to keep; empty without a store."}
       database_passwords: {type: dict, required: true, description: "The passwords of each database service, by account."}
-      backup_passphrase: {type: str, required: true, description: The key that encrypts the backups.}
+      backup_passphrase: {type: str, description: The key that encrypts the backups; required unless mysql_backup is empty.}
