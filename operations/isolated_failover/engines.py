@@ -21,6 +21,8 @@ class IsolatedDatabase(Protocol):
     """The module that runs one kind of database in the test network, and fills it from production."""
 
     DATA: DataDirectory
+    DRIVER: str
+    """The package with which an application's agent connects."""
 
     def list_backup_readers(self, registry: HostRegistry, service: str) -> list[PlannedHost]: ...
 

@@ -27,6 +27,7 @@ from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
 
 DATA = mysql.DATA
+DRIVER = "python3-pymysql"
 TIMEOUT_S = 120.0
 # What the role `base` does in production, and the permit with which a member serves without a second one.
 PREPARE = """set -e; systemd-sysusers --inline 'g govcloud-tls'

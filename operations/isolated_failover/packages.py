@@ -88,7 +88,9 @@ def _list_installation_steps(
         application = next(one for one in plan.applications if one.name == copy.service)
         engines = (get_cache_engine(cloud, need) for need in application.list_needs("cache"))
         program, caches = application.spec.program, dict.fromkeys(name for one in engines for name in one.PACKAGES)
-        own = [(*BASE_PACKAGES, *caches), read_role_packages("application"), tuple(program.packages if program else ())]
+        drivers = (get_database_engine(cloud, str(need.service)).DRIVER for need in application.list_needs("database"))
+        agent = (*read_role_packages("application"), *drivers)
+        own = [(*BASE_PACKAGES, *caches), agent, tuple(program.packages if program else ())]
     return [*filter(None, own), *([read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
 
 

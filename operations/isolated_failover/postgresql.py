@@ -34,6 +34,7 @@ from topology.model.extensions import list_extension_packages
 from topology.model.releases import POSTGRESQL_HOME
 
 DATA = DataDirectory(POSTGRESQL_HOME, ("postgresql",))
+DRIVER = "python3-psycopg"
 LIVE_SOCKET = "/var/run/postgresql"
 # The dump has the rows that the application added to an extension's table. Its role has the name of its database.
 GRANT_EXTENSION_TABLES = """
