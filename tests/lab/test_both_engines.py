@@ -34,13 +34,13 @@ def test_one_approval_moves_both_engines_and_the_failback_keeps_every_write(tmp_
         city.run("lab power off", "--site", "north", "--site", "south")
         city.run("lab heal", "--site", DR)
 
-        (operator := create_operator(city, tmp_path / "out")).wait_for_recovery_plan()
+        (operator := create_operator(city, tmp_path)).wait_for_recovery_plan()
         (takeover,) = operator.recover(1, *CITY)["runs"]
         assert all(client.insert(DR, AT_DR) for client in clients)
 
         with keep_writing(city, site=-1) as ledger:
             city.run("lab power on", "--site", "north", "--site", "south")
-            (failback,) = create_operator(city, tmp_path / "back").recover(0, signed=True)["runs"]
+            (failback,) = city.run("recover", "--yes", "--json").document["runs"]
             ledger.wait_for_write(30)
 
         city.wait_until_healthy()
