@@ -241,8 +241,13 @@ def _show_comparison(console: Console, report: RestoreReport) -> None:
                 TABLE_STATES[one.state],
             )
             for one in copy.tables
+            if one.state != "same"
         )
-        console.print_table(Table(COMPARISON_COLUMNS, tuple(rows), title))
+        same, total = sum(one.state == "same" for one in copy.tables), len(copy.tables)
+        console.say(title)
+        if same < total:
+            console.print_table(Table(COMPARISON_COLUMNS, tuple(rows)))
+        console.say(Text(f"{same:,} of {total:,} tables are the same", f"{total:,} 个表中有 {same:,} 个相同"))
         if copy.loaded:
             console.say(LOAD_TEST_MESSAGES[copy.loaded])
     if report.files:
