@@ -10,8 +10,7 @@ from datetime import UTC
 from hashlib import sha256
 from typing import Any
 
-from govcloud.errors import GovcloudError, InputInvalid
-from govcloud.locks import hold_cloud_lock
+from govcloud.errors import AnswerNo, GovcloudError, InputInvalid
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from operations.restore.approval import approve_changes
@@ -23,9 +22,10 @@ from operations.restore.files import (
     list_application_data,
     list_service_accounts,
 )
+from operations.restore.lock import hold_restore_lock
 from operations.restore.plan import BaseBackup
-from operations.restore.report import PlannedChange, RestoreReport, locate_restore_lock, record_restore_run
-from operations.restore.request import RestoreRequest
+from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
+from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService, build_choice_error
 from topology.derived.applications import find_application
 
@@ -34,11 +34,16 @@ BESIDE_PREFIX = "govcloud-restored-"
 
 @dataclass(frozen=True)
 class _FileChange:
-    """The files of an account that differ from those at the restore point. `entry` is the change in the report."""
+    """The restore of an account's files. The report lists its `entry` if they `differ` from those of the restore point.
+
+    `compared_at` is by the store's clock. A server of version 1.0 gives none.
+    """
 
     account: FileAccount
     options: dict[str, Any]
     entry: PlannedChange
+    differ: bool
+    compared_at: float | None
 
 
 def select_data(service: RestoreService, path: str) -> tuple[ApplicationData, str]:
@@ -89,18 +94,16 @@ def list_restore_points(
 def restore_application(
     service: RestoreService, request: RestoreRequest, show: Callable[[RestoreReport], None], confirm: Callable[[], None]
 ) -> RestoreReport:
-    """Compare an application's data at an earlier time with the live data, and with --put-back replace it.
-
-    Files come back before the databases and leave after them, so that no row names a missing file at any step.
-    """
+    """Compare an application's data at an earlier time with the live data, and with --put-back replace it."""
     tool = FileTool(service)
     select_data(service, "")  # an unknown application must not get a journal under its name
     with record_restore_run(service, "restore") as report, ExitStack() as stack:
         data, under = select_data(service, request.path)
         try:
-            files = [one for account in data.accounts if (one := _compare(tool, account, request, under, report))]
+            compared = [_compare(tool, account, request, under, report) for account in data.accounts]
+            files = [one for one in compared if one.differ]
             for name in sorted({name for name, _ in data.databases}):
-                stack.enter_context(hold_cloud_lock(locate_restore_lock(service.home, name), "restore"))
+                stack.enter_context(hold_restore_lock(service.home, name, service.note))
             databases = [
                 RESTORE_ENGINES[one.kind].compare_databases(one, names, request, report, stack)
                 for one, names in _group_databases(service, data)
@@ -115,14 +118,30 @@ def restore_application(
         if request.put_back and report.changes:
             approve_changes(service, request, report)
             confirm()
-            began = [_put_back_files(tool, one, report) for one in files]
-            for database in databases:
-                database.put_back()
-            for change, until in zip(files, began, strict=True):
-                _remove_new_files(service, tool, change, until, report)
-            if any(one.digest for one in databases):
-                _flush_caches(service)
+            _put_back(service, tool, compared, databases, report)
     return report
+
+
+def _put_back(
+    service: RestoreService,
+    tool: FileTool,
+    compared: list[_FileChange],
+    databases: list[ComparedDatabase],
+    report: RestoreReport,
+) -> None:
+    """Files come back before the databases and again after them, and new files leave last."""
+    began = [(one, _put_back_files(tool, one, report)) for one in compared if one.differ]
+    for database in databases:
+        database.put_back()
+    if any(one.digest for one in databases):
+        try:
+            for change in compared:
+                _reconcile_files(service, tool, change, report)
+        finally:
+            _flush_caches(service)
+    for change, until in began:
+        # A file that is newer than the comparison may belong to a row of a database that was not replaced.
+        _remove_new_files(service, tool, change, change.compared_at or until, report)
 
 
 def _group_databases(service: RestoreService, data: ApplicationData) -> list[tuple[RestoreService, list[str]]]:
@@ -143,7 +162,7 @@ def _flush_caches(service: RestoreService) -> None:
 
 def _compare(
     tool: FileTool, account: FileAccount, request: RestoreRequest, under: str, report: RestoreReport
-) -> _FileChange | None:
+) -> _FileChange:
     options = {"at": request.at.timestamp(), "under": under}
     result = tool.run(account, "compare", **options)
     if under and not (result["same"] or result["changed"] or result["missing"]):
@@ -154,12 +173,11 @@ def _compare(
             fix=Text("try another --at, or a shorter --path", "请尝试其他 --at，或更短的 --path"),
         )
     report.record_files(account, request.at, result)
-    if not result["changes"]:
-        return None
     details = {"need": account.need, "path": f"{account.need}/{under}"}
     entry = PlannedChange(action="restore-files", second_person=result["overwrites"], details=details)
-    report.changes.append(entry)
-    return _FileChange(account, options, entry)
+    if result["changes"]:
+        report.changes.append(entry)
+    return _FileChange(account, options, entry, bool(result["changes"]), result.get("began"))
 
 
 def _copy_beside(tool: FileTool, files: list[_FileChange], request: RestoreRequest, report: RestoreReport) -> None:
@@ -175,6 +193,36 @@ def _put_back_files(tool: FileTool, change: _FileChange, report: RestoreReport) 
     change.entry.state = "unknown"
     report.save()
     return float(tool.run(change.account, "put_back", **change.options, may_overwrite=bool(report.approval))["began"])
+
+
+def _reconcile_files(service: RestoreService, tool: FileTool, change: _FileChange, report: RestoreReport) -> None:
+    """Undo what users did to the earlier files while the databases were loaded. Raises GovcloudError."""
+    entry, label = change.entry, change.account.label
+    if not change.differ:
+        entry.state = "unknown"
+        report.changes.append(entry)
+    report.save()
+    action = "reconcile" if change.compared_at else "put_back"
+    result = tool.run(change.account, action, **change.options, may_overwrite=bool(report.approval))
+    if count := result.get("unrestored"):
+        what = Text(
+            f"{count:,} file(s) were overwritten during the restore, and may not match the restored rows",
+            f"{count:,} 个文件在恢复期间被覆盖，可能与恢复出的记录不一致",
+        )
+        option = f"--path {change.account.need}"
+        fix = Text(f"repeat the command with {option} and an approval", f"请加上 {option} 并经批准后重新执行")
+        raise AnswerNo(what, code="restore-files-changed", where=label, fix=fix)
+    if count := result["files"]:
+        service.note(
+            Text(
+                f"{label}: brought back {count:,} file(s) that were deleted or overwritten during the restore",
+                f"{label}：已找回恢复期间被删除或覆盖的 {count:,} 个文件",
+            )
+        )
+    if not change.differ:
+        entry.state = "done"
+        if not count:
+            report.changes.remove(entry)
 
 
 def _remove_new_files(

@@ -18,6 +18,7 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFai
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text, make_printable
 from operations.restore.files import read_answer
+from operations.restore.lock import build_stopped_error
 from operations.restore.mysql_dumps import FINDINGS, build_refusal
 from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
 from operations.restore.progress import describe_progress
@@ -63,6 +64,8 @@ def _build_error(service: RestoreService, host: str, code: str, detail: str) -> 
         what = Text("no backup covers that time", "没有备份覆盖该时刻")
         fix = Text("omit --at to list the restorable times", "去掉 --at 可列出可恢复的时间")
         return InputInvalid(what, code="restore-time-not-covered", where=service.name, fix=fix)
+    if code == "interrupted":
+        return build_stopped_error(service.name)
     if code == "foreign-key":
         what = Text("a table with foreign keys cannot be restored alone", "带外键的表不能单独恢复")
         fix = Text("omit --table, or copy its rows after --keep", "请去掉 --table，或用 --keep 后自行复制其数据")

@@ -9,6 +9,7 @@ from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
 from operations.restore.engines import RESTORE_ENGINES
 from operations.restore.files import FileTool, list_service_accounts
+from operations.restore.lock import stop_for_real_restore
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.service import RestoreService
 from topology.derived.history import list_history_limits
@@ -16,7 +17,7 @@ from topology.derived.history import list_history_limits
 
 def rehearse_restore(service: RestoreService) -> RestoreReport:
     """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
-    with record_restore_run(service, "rehearsal") as report:
+    with record_restore_run(service, "rehearsal") as report, stop_for_real_restore(service.home, service.name):
         RESTORE_ENGINES[service.kind].rehearse_databases(service, report)
         _verify_files(service, report)
         if mismatched := [

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
-from pathlib import Path
 from threading import Event
 from typing import Any, Literal
 
@@ -23,11 +22,11 @@ from dr_drills.evidence.report.files import REPORT_HTML, REPORT_JSON, write_repo
 from dr_drills.evidence.report.history import RESTORES_FOLDER
 from dr_drills.evidence.report.restores import get_restore_state
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown
-from govcloud.home import StateDirectory
 from govcloud.interrupts import allow_interrupts
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
 from operations.restore.files import FileAccount
+from operations.restore.lock import hold_restore_lock
 from operations.restore.plan import TableComparison
 from operations.restore.service import RestoreService
 from stacks.store.sharing import hold_shared_state_for_recovery, try_pull_state
@@ -152,12 +151,6 @@ class RestoreReport:
         }
 
 
-def locate_restore_lock(home: StateDirectory, name: str) -> Path:
-    """Return the file that a restore of a service or application locks, and create its folder."""
-    (folder := home.folder / RESTORES_FOLDER / name).mkdir(mode=0o700, parents=True, exist_ok=True)
-    return folder / "lock"
-
-
 @contextmanager
 def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreReport]:
     """Start a restore's journal and yield its report. An error in the block is recorded in the report, not raised.
@@ -170,7 +163,7 @@ def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreRe
     facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
     heads = load_journal_replicas(service.path, service.inventory.registry, service.note).heads_only()
     with (
-        hold_cloud_lock(locate_restore_lock(home, service.name), "restore"),
+        hold_restore_lock(home, service.name, service.note, is_test=kind == "rehearsal"),
         Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, targets=heads) as journal,
     ):
         report = RestoreReport(journal)

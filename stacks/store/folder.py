@@ -15,7 +15,9 @@ from stacks.store.replica import MAX_PARALLEL_TRANSFERS
 FileIndex = Mapping[str, str]
 """A listing of the state directory: each file's relative path, mapped to its content id (a keyed hash)."""
 FileStamp = tuple[int, int, int]
-LOCAL_ONLY_NAMES = frozenset({"lock", "shared.json", "replaced", "installed-packages.txt", "seen-down.json"})
+LOCAL_ONLY_NAMES = frozenset(
+    {"lock", "waiting.lock", "shared.json", "replaced", "installed-packages.txt", "seen-down.json"}
+)
 """Names of files and folders that are never shared, at any depth of the state directory."""
 TEMPORARY_SUFFIXES = (".new", ".tmp")
 """Suffixes of half-written files, which a killed command may leave behind."""

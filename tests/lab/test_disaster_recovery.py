@@ -4,12 +4,21 @@ from __future__ import annotations
 
 import base64
 import gzip
+import signal
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
+from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.evidence.journal.verify import read_intact_prefix
+from dr_drills.evidence.report.history import RESTORES_FOLDER
+from dr_drills.evidence.report.restores import get_restore_state
 from dr_drills.workloads.attempts import ClientKind
+from govcloud.errors import Interrupted
+from govcloud.home import get_state_directory
+from govcloud.locks import read_lock_holder
+from govcloud.polling import wait_until
 from tests.lab.command import CommandResult
 from tests.lab.ransomware import DESTROY, restore_with_approval
 from tests.lab.serve.approvers import create_approvers
@@ -79,6 +88,56 @@ def test_rows_and_files_come_back_after_ransomware(small_city: DeployedCity, tmp
 
     assert read_state() == before
     small_city.wait_until_healthy()
+
+
+@pytest.mark.extended
+def test_files_that_change_while_the_rows_are_loaded_come_back(small_city: DeployedCity, tmp_path: Path) -> None:
+    """They were the same at the comparison. The command is paused when its journal announces the load."""
+    restores = get_state_directory(small_city.cloud.name, small_city.govcloud.environ).folder / RESTORES_FOLDER
+
+    def run_in_folder(line: str) -> str:
+        host, script = f"{THIRD_PARTY_APPLICATION}-south-1", f"cd {THIRD_PARTY_FOLDER}; {line}"
+        return small_city.govcloud.run("lab", "shell", small_city.path, host, "--", "sh", "-ec", script).out
+
+    def is_loading(earlier: set[Path]) -> bool:
+        journals = set(restores.glob(f"*/{JOURNAL}")) - earlier
+        return any(get_restore_state(read_intact_prefix(one.read_bytes()))["changes"] for one in journals)
+
+    def run(command: str, *options: str | Path, expect: int | None = 0) -> CommandResult:
+        earlier = set(restores.glob(f"*/{JOURNAL}"))
+        running = small_city.govcloud.start(*command.split(), small_city.path, *options)
+        if "--approval" in options:
+            assert wait_until(lambda: is_loading(earlier), 600, 0.05)
+            running.signal(signal.SIGSTOP)
+            try:
+                run_in_folder("rm deleted; echo new > overwritten")
+            finally:
+                running.signal(signal.SIGCONT)
+        ended = running.wait(600)
+        assert ended.code == expect, ended.text
+        return ended
+
+    run_in_folder("echo old | tee deleted overwritten")
+    at = datetime.now(UTC).isoformat()
+    run_in_folder("pdnsutil create-zone later.invalid ns.later.invalid")
+
+    restore_with_approval(run, small_city.path, tmp_path, "--application", THIRD_PARTY_APPLICATION, "--at", at)
+
+    assert run_in_folder("cat deleted overwritten; rm deleted overwritten").split() == ["old", "old"]
+    small_city.wait_until_healthy()
+
+
+@pytest.mark.extended
+def test_a_real_restore_stops_the_restore_test(small_city: DeployedCity) -> None:
+    """The test is stopped while it holds the lock, and passes when it is repeated."""
+    home = get_state_directory(small_city.cloud.name, small_city.govcloud.environ)
+    test = small_city.govcloud.start("restore", small_city.path, "--rehearse")
+    assert wait_until(lambda: read_lock_holder(home.folder / RESTORES_FOLDER / "records/lock"), 120, 0.1)
+
+    print(small_city.govcloud.run("restore", small_city.path, "--at", datetime.now(UTC).isoformat(), limit=600).text)
+
+    assert test.wait(60).code == Interrupted.exit_code
+    small_city.govcloud.run("restore", small_city.path, "--rehearse", limit=600)
 
 
 @pytest.mark.extended

@@ -21,7 +21,7 @@ from typing import Any
 import pymysql
 
 from playbooks.host.files import hold_lock
-from playbooks.host.mysql import accounts, copies, group, install, member, records, restore
+from playbooks.host.mysql import accounts, copies, group, install, member, records, rehearsal, restore
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, write_record
@@ -151,13 +151,13 @@ ACTIONS: dict[str, Callable[..., Any]] = {
 
 
 def _report_progress(action: str, done: threading.Event) -> None:
-    """Print progress lines. If nobody reads them, the controller has gone, and the action is interrupted."""
-    while not done.wait(PROGRESS_INTERVAL_S):
-        try:
+    """Print progress lines. Interrupt the action if nobody reads them, and a restore test if a real restore waits."""
+    with suppress(OSError):
+        while not (action == "rehearse" and rehearsal.is_restore_waiting()):
+            if done.wait(PROGRESS_INTERVAL_S):
+                return
             os.write(sys.stdout.fileno(), f"{json.dumps({'progress': restore.describe_progress(action)})}\n".encode())
-        except OSError:
-            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
-            return
+    signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
 
 
 def main(argv: list[str]) -> int:
@@ -165,6 +165,7 @@ def main(argv: list[str]) -> int:
         sys.exit(f"usage: govcloud-mysql {'|'.join(ACTIONS)} [JSON]")
     done, answer = threading.Event(), dict[str, Any]()
     if argv[0] in LONG_ACTIONS:
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job inherits that it is ignored
         threading.Thread(target=_report_progress, args=(argv[0], done), daemon=True).start()
     try:
         answer["result"] = ACTIONS[argv[0]](load_settings(), **json.loads(argv[1]) if argv[1:] else {})
@@ -172,6 +173,8 @@ def main(argv: list[str]) -> int:
         answer = {"error": error.code, "detail": error.detail}
     except (pymysql.Error, OSError) as error:
         answer = {"error": "server", "detail": str(error)[:600]}
+    except KeyboardInterrupt:
+        answer = {"error": "interrupted", "detail": "it was interrupted"}
     done.set()
     print(json.dumps(answer), flush=True)
     if "error" in answer:

@@ -71,6 +71,7 @@ def _compare_servers(live: Server, restored: Server, names: list[str]) -> Docume
 
 def compare(settings: Settings, at: float, databases: list[str], table_to_replace: str = "") -> Document:
     """Restore a time into the temporary server, and return the checksums of its databases and of the live ones."""
+    rehearsal.stop_test()
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, scratch.remove_on_failure():
         snapshots = backup.Repository(settings).list_snapshots()
         if not any(one.kind == backup.LOGS and one.at >= at for one in snapshots):
@@ -83,6 +84,7 @@ def compare(settings: Settings, at: float, databases: list[str], table_to_replac
 
 def inspect_dump(settings: Settings, database: str) -> Document:
     """Load the dump on standard input into the temporary server, and return its findings and checksums."""
+    rehearsal.stop_test()
     with Server() as live, Server(scratch.SCRATCH_SOCKET) as loaded, scratch.remove_on_failure():
         findings = load_dump(settings, _find_database(settings, database), _read_input())
         tables.recompute_generated_columns(live, loaded, database)

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import secrets
 import shutil
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import md5
-from itertools import islice
+from itertools import groupby, islice
 from typing import Any
 
 import eventlet
@@ -35,6 +36,8 @@ RESERVE_PERCENT = 10
 SAMPLE_FILES, SAMPLE_BYTES = 100, 256 << 20
 SETTLE_SECONDS = 60
 """A restore test does not expect an object at every site before it has this age."""
+CLOCK_MARGIN_S = 5
+"""`status` accepts this difference between the servers' clocks."""
 PARTS = "+segments"
 KEPT_HEADERS = ("content-", "cache-control", "expires", "etag", "x-object-", "x-static-large-object")
 
@@ -51,28 +54,54 @@ class FileRestore:
         return read_history_state(self._store, self._name)
 
     def compare(self, at: float, under: str) -> dict[str, Any]:
-        return self._read_snapshot(at, under).summarize()
+        return {"began": time.time(), **self._read_snapshot(at, under).summarize()}
 
     def put_back(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
         """Bring back the missing files and, if allowed, the changed ones. `began` is the limit for `remove_new`."""
-        began, snapshot = time.time(), self._read_snapshot(at, under)
+        began = time.time()
+        self._copy_back(self._read_snapshot(at, under), f"state = 'changed' AND {may_overwrite}")
+        return {"began": began, **self.progress}
+
+    def reconcile(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
+        """Repeat `put_back` after the databases were replaced. Later overwrites belong to the new rows, and stay."""
+        overwritten = f"state = 'changed' AND live_since < {time.time() + CLOCK_MARGIN_S}"
+        self._copy_back(snapshot := self._read_snapshot(at, under), f"{overwritten} AND {may_overwrite}")
+        unrestored = snapshot.list_files(f"{overwritten} AND NOT {may_overwrite}")
+        return {"unrestored": sum(1 for _ in unrestored), **self.progress}
+
+    def _copy_back(self, snapshot: Snapshot, overwritten: str) -> None:
+        """Restore the missing files, and those that the SQL condition `overwritten` selects."""
         summary = snapshot.summarize()
         self._require_space(summary["bytes"] + summary["replaced_bytes"])
-        selected = f"(state = 'missing' OR state = 'changed' AND {may_overwrite})"
+        selected = f"(state = 'missing' OR {overwritten})"
         # The parts of multipart objects and the directories come before the objects that need them.
         for kind in (f"path LIKE '%{PARTS}/%'", "path LIKE '%/'", "true"):
             selected, now = f"{selected} AND NOT {kind}", f"{selected} AND {kind}"
             self._run_parallel(lambda file: self._copy(snapshot, file, file.path), snapshot.list_files(now))
-        return {"began": began, **self.progress}
 
     def remove_new(self, at: float, under: str, until: float) -> dict[str, Any]:
         """Move the files that were created between `at` and `until` to the history."""
         snapshot, selected = self._read_snapshot(at, under), "state = 'new' AND live_since < ? AND path"
-        self._run_parallel(self._remove, snapshot.list_files(f"{selected} NOT LIKE '%/'", until))
+        is_part = f"substr(path, 1, instr(path, '/')) LIKE '%{PARTS}/'"
+        self._run_parallel(self._remove, snapshot.list_files(f"{selected} NOT LIKE '%/' AND NOT {is_part}", until))
+        parts = snapshot.list_files(f"{selected} NOT LIKE '%/' AND {is_part} ORDER BY path", until)
+        for upload, own in groupby(parts, lambda part: re.sub(r"/\d+$", "", part.path)):
+            if not self._is_upload_in_use(snapshot, upload):
+                self._run_parallel(self._remove, own)
         for directory in snapshot.list_files(f"{selected} LIKE '%/' ORDER BY path DESC", until):
             if len(list(islice(self._store.list_rows(self._account, *directory.path.split("/", 1)), 2))) < 2:
                 self._remove(directory)
         return self.progress | self.describe()
+
+    def _is_upload_in_use(self, snapshot: Snapshot, upload: str) -> bool:
+        """Return whether the multipart upload BUCKET+segments/NAME/ID is still open, or has become a live object."""
+        is_restored = any(snapshot.list_files("path = ? AND state = 'same' AND version IS NOT NULL", upload))
+        # Its marker is read first, because an upload deletes that only after it has written its object.
+        if not is_restored and self._store.find_newest(f"{self._account}/{upload}").exists:
+            return True
+        path, _, upload_id = upload.replace(PARTS, "", 1).rpartition("/")
+        owner = self._store.find_newest(f"{self._account}/{path}")
+        return owner.exists and owner.headers.get("X-Object-Sysmeta-S3Api-Upload-Id") == upload_id
 
     def copy_beside(self, at: float, under: str, directory: str) -> dict[str, Any]:
         """Copy the files that have changed or gone since `at` into a directory of their bucket."""

@@ -86,12 +86,31 @@ def test_files_come_back_before_the_rows_and_leave_after_them(hosts: Hosts) -> N
 
     report = hosts.restore(put_back=True, approval=hosts.sign(refused.plan_sha256))
 
-    assert (report.exit_code, list_actions(hosts)) == (0, ["compare", "put_back", "database", "remove_new"])
+    assert (report.exit_code, list_actions(hosts)) == (
+        0,
+        ["compare", "put_back", "database", "reconcile", "remove_new"],
+    )
     assert {change.state for change in report.changes} == {"done"}
     assert report.examples == {"scans/张三.pdf": "missing"}
     for file in report.journal.folder.iterdir():
         assert "张三" not in file.read_text()
         assert json.dumps("张三")[1:-1] not in file.read_text()
+
+
+@pytest.mark.parametrize(
+    ("found", "code", "states"),
+    [({"files": 0}, 0, ["done"]), ({"files": 1}, 0, ["done", "done"]), ({"unrestored": 1}, 1, ["done", "unknown"])],
+)
+def test_files_that_were_the_same_are_compared_again_after_the_rows(hosts: Hosts, found, code, states) -> None:
+    """Users can delete one while the database is loaded."""
+    server = hosts.inventory.registry.of_service("files")[0].name
+    hosts.answers[f"compare {server}"] = {"result": RESULT | {"changes": 0, "overwrites": False}}
+    hosts.answers[f"reconcile {server}"] = {"result": found}
+
+    report = hosts.restore(put_back=True, approval=hosts.sign(hosts.restore().plan_sha256))
+
+    assert list_actions(hosts) == ["compare", "database", "reconcile"]
+    assert (report.exit_code, [change.state for change in report.changes]) == (code, states)
 
 
 def test_an_approval_for_one_path_does_not_cover_another(hosts: Hosts) -> None:

@@ -65,7 +65,7 @@ class LocalService:
 
 
 @pytest.fixture
-def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[LocalService]:
+def service(monkeypatch: pytest.MonkeyPatch, tmp_path) -> Iterator[LocalService]:
     with backup_site() as site, ExitStack() as stack:
         moved = {
             "/var/run/postgresql": site.folder,
@@ -83,6 +83,7 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[LocalService]:
         monkeypatch.setattr(rehearsal, "publish_metrics", lambda *_: None)
         monkeypatch.setattr(rehearsal, "list_service_accounts", lambda *_: [])
         monkeypatch.setattr("operations.restore.transfer.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
+        monkeypatch.setattr(LocalService, "home", SimpleNamespace(folder=tmp_path))
         yield LocalService(site, stack)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pymysql
@@ -295,3 +296,17 @@ def test_a_put_back_that_differs_or_is_killed_leaves_one_whole_state(mysql: Mysq
         wait_for(lambda: not mysql.query_as_root(READ_LEFTOVERS))  # the agent may have begun first
         assert mysql.query(SHOP, *try_insert) == expected
     assert len(mysql.query_as_root("SHOW DATABASES LIKE 'govcloud_kept%'")) == 1
+
+
+def test_a_real_restore_stops_a_restore_test(mysql: MysqlHost) -> None:
+    """They share the temporary server. A locked table keeps the test from ending by itself."""
+    mysql.query(SHOP, *NOTES)
+    with ThreadPoolExecutor() as pool, mysql.connect(NEIGHBOUR) as blocker:
+        for statement in (*NOTES, "LOCK TABLES notes WRITE"):
+            blocker.query(statement)
+        test = pool.submit(read_failure_code, mysql, "rehearse", databases=[NEIGHBOUR])
+        wait_for(lambda: "Waiting for table" in str(mysql.query_as_root("SHOW PROCESSLIST")))
+
+        mysql.run_action("compare", at=time.time(), databases=[SHOP])
+
+        assert (test.result(60), mysql.query_scratch(SHOP, READ_NOTES)) == ("interrupted", [(1,)])

@@ -9,9 +9,11 @@ import time
 from typing import Any
 
 import pytest
+from obstore import open_writer
 from obstore.exceptions import PermissionDeniedError
 from obstore.store import S3Store
 
+from govcloud.polling import wait_until
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
 
 pytestmark = NEEDS_STORE
@@ -105,6 +107,41 @@ def test_without_approval_only_missing_files_come_back(cluster: Cluster, name: s
 
     assert done.get("files") == 1, done
     assert read_all(store) == {"changed": b"new", "missing": b"old"}
+
+
+def test_changes_during_a_restore_are_undone_or_counted(cluster: Cluster, name: str) -> None:
+    """They happen after the first pass, while the database would be loaded. A new file stays."""
+    store = cluster.open_s3(name)
+    for path in ("deleted", "overwritten"):
+        store.put(path, b"old")
+    restore(cluster, name, at := time.time())
+    store.delete("deleted")
+    for path in ("overwritten", "added"):
+        store.put(path, b"new")
+
+    results = [cluster.restore(name, "reconcile", at=at, under="", may_overwrite=may) for may in (False, True, True)]
+
+    assert [(one["files"], one["unrestored"]) for one in results] == [(1, 1), (1, 0), (0, 0)]
+    assert read_all(store) == {"deleted": b"old", "overwritten": b"old", "added": b"new"}
+
+
+@pytest.mark.parametrize("ends_first", [True, False])
+def test_an_upload_that_spans_the_start_of_a_restore_keeps_its_parts(cluster: Cluster, name: str, ends_first) -> None:
+    """It ends before or after the new files are removed. The parts of an earlier upload go with their object."""
+    store, at, content = cluster.open_s3(name), time.time(), os.urandom(PART + 1)
+    store.put("earlier", content, chunk_size=PART)
+    writer = open_writer(store, "spanning", buffer_size=PART)
+    writer.write(content)
+    assert wait_until(lambda: cluster.restore(name, "compare", at=at, under="spanning")["new"] > 1, 120, 0.1)
+    until = time.time()
+    if ends_first:
+        writer.close()
+
+    removed = cluster.restore(name, "remove_new", at=at, under="", until=until)
+
+    if not ends_first:
+        writer.close()
+    assert (removed["files"], read_all(store)) == (3, {"spanning": content})
 
 
 def test_the_applications_key_cannot_reach_or_disable_the_history(cluster: Cluster, name: str) -> None:
