@@ -200,6 +200,13 @@ def _find_dropped_data(change: TopologyChange) -> Iterator[Harm]:
 
 def _find_replaced_secrets(old: DeclaredApplication, new: DeclaredApplication) -> Iterator[Harm]:
     was, now = ({need.storage_name: need for need in one.list_needs("secret")} for one in (old, new))
+    for name, need in now.items():
+        if name in was and need.spec.length not in {None, was[name].spec.length}:
+            message = Text(
+                f"the secret {name} must be replaced to get this length, so data encrypted with it becomes unreadable",
+                f"须更换密钥 {name} 才能满足该长度，用原密钥加密的数据将无法读取",
+            )
+            yield Harm(REPLACED_DATA, (*new.path, "needs", need.key, "length"), message)
     if now.keys() <= was.keys():
         return
     for name in (name for name in was if name not in now):

@@ -37,13 +37,17 @@ KEYS_WITHOUT_CASE = {
     "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves internal_domains",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
-    "ProbeStep": "get post put patch delete sql command headers body json_body form files keep contains missing",
+    "ProbeStep": "get post put patch delete sql command cache headers body json_body form files keep contains missing",
     "ProbeUpload": "*",
     "Probe": "headers login cleanup timeout encoding",
     # These affect only future resources, or the review of the result judges every value.
     "Site": "volume_zone limits", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
     "Service": "ttl mysql", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
-    "Opening": "protocol", "Need": "secret application cache memory_mb",
+    "Opening": "protocol",
+    # The last four describe the program. A changed length has a test of its own.
+    "Need": "secret application cache memory_mb sql_files generated_keys keyspace_events length",
+    # This has its cases in test_application_clients.py.
+    "Application": "clients",
     # These have their cases in test_mysql_settings_that_the_data_depends_on_cannot_change.
     "MysqlSettings": "*", "ServerArchive": "*",
     # These need another base revision, and have their cases in test_guard_rails.py.
@@ -104,6 +108,16 @@ def test_mysql_settings_that_the_data_depends_on_cannot_change(
     assert [finding.path for finding in review_files(head, base).findings] == [
         f"services.content.mysql.{key}" for key in keys
     ]
+
+
+@pytest.mark.parametrize(("before", "after", "count"), [({}, {"length": 20}, 1), ({"length": 20}, {}, 0)])
+def test_a_new_length_replaces_a_secret(before: dict, after: dict, count: int, tmp_path: Path) -> None:
+    """Without a length, the stored secret stays valid."""
+    key, need = "departments.land.applications.permits.needs.pin", {"secret": "generated"}
+
+    review = review_edits(tmp_path, {key: need | after}, {key: need | before})
+
+    assert name_findings(review) == [f"T704 {key}.length"] * count
 
 
 def test_cases_cover_every_rule_and_key() -> None:
