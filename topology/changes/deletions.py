@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import NOTHING, Text
-from topology.changes.change import Harm, TopologyChange, Workload, WorkloadChange
+from topology.changes.change import Harm, TopologyChange, Workload, WorkloadChange, pair_entries
 from topology.changes.rules import DELETED_DATA, ORPHANED_STACKS, OTHER_CLOUD, REPLACED_DATA
 from topology.derived.applications import DeclaredApplication, list_applications
 from topology.derived.protection import list_data_needs
 from topology.derived.renames import advise_renamed_from
 from topology.diagnostics.rules import Path
 from topology.model import Department
+from topology.review.data_deletion import TABLE_DELETION, strip_sql_comments
 
 _USE_TITLE = Text("to show another name, change `title` instead", "如需显示其他名称，请修改 `title`")
 
@@ -30,6 +31,7 @@ def find_deletions(change: TopologyChange) -> Iterator[Harm]:
     yield from _find_dropped_data(change)
     for old, new in change.pair_applications():
         yield from _find_replaced_secrets(old, new)
+        yield from _find_deleting_sql_files(change, old, new)
 
 
 def _find_orphaned_stacks(change: TopologyChange) -> Iterator[Harm]:
@@ -196,6 +198,21 @@ def _find_dropped_data(change: TopologyChange) -> Iterator[Harm]:
                     f"{user} 将失去其在 {need.service} 中的数据 {name}",
                 )
                 yield Harm(DELETED_DATA, path, message)
+
+
+def _find_deleting_sql_files(
+    change: TopologyChange, old: DeclaredApplication, new: DeclaredApplication
+) -> Iterator[Harm]:
+    """Judge the program files that are appended to `sql_files`. The first ones run only in an empty database."""
+    text = change.head.program_texts.get((new.spec.program and new.spec.program.files) or "")
+    for key, was, now in pair_entries(old.spec.needs, new.spec.needs):
+        for path in (one for one in now.sql_files if was.sql_files and one not in was.sql_files):
+            script = "\n".join(line.text for line in text.files.get(path, ())) if text else ""
+            if TABLE_DELETION.search(strip_sql_comments(script)):
+                message = Text(
+                    f"{path} drops or empties a table of the live database", f"{path} 会删除或清空现网数据库的表"
+                )
+                yield Harm(DELETED_DATA, (*new.path, "needs", key, "sql_files"), message)
 
 
 def _find_replaced_secrets(old: DeclaredApplication, new: DeclaredApplication) -> Iterator[Harm]:

@@ -16,7 +16,7 @@ from topology.review.command_lines import list_program_commands
 from topology.review.context import ReviewContext, warning_rule
 
 _SQL_COMMENT = re.compile(r"('[^'\n]*')|--[^\n]*|/\*.{0,2000}?\*/", re.DOTALL)
-_WHOLE_TABLE = re.compile(
+TABLE_DELETION = re.compile(
     r"""\bdropdb\b|\bdrop\s+(?:table|schema|database|owned|column)\b|(?:^|["';]|\s-c)[ \t]{0,8}truncate\s+["\w]"""
     r"|\bdelete\s+from\b(?!(?:(?!-- |delete\s)[^;]){0,2000}\bwhere\b)",
     re.IGNORECASE | re.MULTILINE,
@@ -35,7 +35,7 @@ def _list_deletions(application: DeclaredApplication, text: str) -> Iterator[tup
     """Yield the offset and the description of each statement that deletes an application's data wholesale."""
     if application.list_needs("database"):
         message = Text("this command drops or empties a table or database", "此处会删除或清空表或数据库")
-        yield from ((found.start(), message) for found in _WHOLE_TABLE.finditer(text))
+        yield from ((found.start(), message) for found in TABLE_DELETION.finditer(text))
     for key, need in application.spec.needs.items():
         if need.folder:
             folder = rf"""["']?(?:{re.escape(need.folder)}|\{{\{{ ?{key}\.path ?\}}\}})["'/*]*(?![^\s;])"""

@@ -44,7 +44,7 @@ KEYS_WITHOUT_CASE = {
     "Site": "volume_zone limits", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
     "Service": "ttl mysql", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
     "Opening": "protocol",
-    # The last four describe the program. A changed length has a test of its own.
+    # The last four describe the program. A changed length and an appended file have tests of their own.
     "Need": "secret application cache memory_mb sql_files generated_keys keyspace_events length",
     # This has its cases in test_application_clients.py.
     "Application": "clients",

@@ -103,3 +103,26 @@ def test_artifact_url_and_checksum_change_together(edit: dict[str, Any], tmp_pat
     review = review_edits(tmp_path, {key: [edited]}, {key: [artifact]})
 
     assert name_findings(review) == [f"T732 {key}.0"] * is_reported
+
+
+@pytest.mark.parametrize(
+    ("listed", "script", "count"),
+    [
+        (1, "drop table if exists fees;", 1),
+        (1, "-- drop table fees\nALTER TABLE fees ADD due int;", 0),
+        (0, "DROP TABLE fees;", 0),
+    ],
+)
+def test_appended_sql_file_must_keep_the_data(listed: int, script: str, count: int, tmp_path: Path) -> None:
+    """The install script before it drops its tables too, but does not run again."""
+    for side in ("base", "head"):
+        write_files(tmp_path / side / "apps", FILES | {"opt/1.sql": "DROP TABLE fees;", "opt/2.sql": script})
+    key, paths, base = (
+        f"{PERMITS}.needs.db.sql_files",
+        ["/opt/1.sql", "/opt/2.sql"],
+        {f"{PERMITS}.program.files": "apps"},
+    )
+
+    review = review_edits(tmp_path, base | {key: paths}, base | {key: paths[:listed]})
+
+    assert name_findings(review) == [f"T703 {key}"] * count
