@@ -13,6 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from playbooks.host.files import replace_text
+
 METRICS_SECONDS = 5.0
 CHECK_SECONDS = 1.0
 SAMPLE_SECONDS = 0.5
@@ -138,8 +140,7 @@ def keep_publishing(component: str, probes: Sequence[Probe], folder: Path) -> No
             if not (stall and published) and stall != published:
                 print(f"writes have stalled: {stall.cause}" if stall else "writes complete again", flush=True)
             with suppress(OSError):  # If the folder is full, the metrics go stale, which `status` reports.
-                path.with_suffix(".new").write_text(format_stall_metrics(component, stall), encoding="utf-8")
-                path.with_suffix(".new").replace(path)
+                replace_text(path, format_stall_metrics(component, stall))
             written_at, published = time.monotonic(), stall
         time.sleep(CHECK_SECONDS)
 

@@ -300,6 +300,16 @@ RULES: tuple[Rule, ...] = (
         sample("subprocess.run(line, shell=True, timeout=5)\n"),
     ),
     Rule(
+        "host-files",
+        "host programs replace and flush files through playbooks/host/files.py",
+        pattern(
+            r'os\.fsync\(|(?:\b(?:draft|new|fresh|temporary)|\.new"\)+)\.write_(?:text|bytes)\(',
+            only=r"^playbooks/host/",
+            spare=r"^playbooks/host/(files\.py|object_store/)",
+        ),
+        sample('path.with_suffix(".new").write_text(text)\n', "playbooks/host/stall.py"),
+    ),
+    Rule(
         "full-width",
         "Chinese text has full-width punctuation",
         pattern(r"[\u4e00-\u9fff](?:[,;:][\u4e00-\u9fff]|\()", only=r"\.(py|md)$"),

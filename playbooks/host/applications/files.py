@@ -15,7 +15,7 @@ from typing import Any
 from playbooks.host.applications.reporting import InstallFailed, redact_secrets
 from playbooks.host.applications.settings import HostPaths, Settings
 from playbooks.host.applications.values import build_template_values
-from playbooks.host.files import flush_path
+from playbooks.host.files import replace_file, set_marker
 
 SANDBOX = Path(__file__).with_name("sandbox.py")
 RENDER_TIMEOUT_S = 300
@@ -80,18 +80,8 @@ def has_content(path: Path, content: bytes) -> bool:
 
 
 def write_file(path: Path, content: bytes, mode: int = 0o600, group: int = -1) -> None:
-    """Replace a file atomically and fsync it. Only its owner can read it until its group and mode are set."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    draft = path.with_name(f".{path.name}.govcloud")
-    draft.unlink(missing_ok=True)
-    with os.fdopen(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
-        stream.write(content)
-        stream.flush()
-        os.fchown(stream.fileno(), -1, group)
-        os.fchmod(stream.fileno(), mode)
-        os.fsync(stream.fileno())
-    draft.replace(path)
-    flush_path(path.parent)
+    """Replace a file durably. It is private by default, because it may contain secrets."""
+    replace_file(path, content, mode, prepare=lambda draft: os.chown(draft, -1, group, follow_symlinks=False))
 
 
 class InstallRecord:
@@ -119,7 +109,7 @@ def install_files(paths: HostPaths, record: InstallRecord, key: str, files: list
     record.save({key: sorted({*earlier, *wanted})})
     for path in (paths.locate(name) for name in earlier if name not in wanted):
         if path.is_file():
-            path.unlink()
+            set_marker(path, exists=False)
     for file in files:
         path, gid = paths.locate(file.path), group if file.is_private else os.getegid()
         if not has_content(path, file.content) or (path.stat().st_mode & 0o7777, path.stat().st_gid) != (

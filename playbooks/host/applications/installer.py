@@ -45,6 +45,7 @@ from playbooks.host.applications.settings import (
 )
 from playbooks.host.applications.sql_files import SQL_TIMEOUT_S, run_sql_files
 from playbooks.host.applications.unit_files import build_agent_units, build_program_units, job_timer_name
+from playbooks.host.files import set_marker
 from playbooks.host.packages import list_missing_packages
 
 LIVE_KEYS = ("upstreams", "peers", "repositories", "certificate", "needs_timeout")
@@ -127,7 +128,7 @@ class Installer:
             run_tool("systemctl", "enable", "--now", "--no-reload", *timers)
         flush_file_system(self._paths.root)
         self.record.save({"installed": self._digest, "has_completed": True})
-        self._paths.hold.unlink()
+        set_marker(self._paths.hold, exists=False)
 
     def _has_changed_inputs(self) -> bool:
         return (

@@ -14,6 +14,7 @@ from playbooks.host.applications.program_units import STOPPED_STATES, ProgramUni
 from playbooks.host.applications.proxy import apply_proxy
 from playbooks.host.applications.reporting import InstallFailed, summarize_output, wait_with_progress
 from playbooks.host.applications.settings import AGENT_UNIT, HostPaths, Settings, load_settings, parse_settings
+from playbooks.host.files import set_marker
 
 STOP_TIMEOUT_S = 150
 LEASE_MARGIN_S = 60
@@ -173,7 +174,7 @@ class Rollout:
             is_served = not wait_with_progress(find_obstacle, seconds, POLL_SECONDS)
         finally:
             if not is_served:
-                self._paths.hold.unlink()
+                set_marker(self._paths.hold, exists=False)
         if not is_served:
             raise InstallFailed("handover", f"None of the updated standbys took over: {', '.join(standbys)}.")
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from threading import Lock, Thread
 
 from playbooks.host.backup.backup_archive import BATCH
+from playbooks.host.files import replace_file, replace_text
 from playbooks.host.paths import ARCHIVE_QUEUE
 
 SETTINGS = Path("/etc/pgbackrest")
@@ -52,8 +53,7 @@ class WalLossCounters:
             key = f"{repository} {reason}"
             self._counts[key] = [self._counts.get(key, [0])[0] + 1, int(time.time())]
             with suppress(OSError):  # a full disk is a usual cause of the loss
-                self._file.with_suffix(".new").write_text(json.dumps(self._counts))
-                self._file.with_suffix(".new").rename(self._file)
+                replace_file(self._file, json.dumps(self._counts))
 
     def format_metrics(self, repository: str) -> str:
         lines = ""
@@ -188,14 +188,8 @@ def main() -> int:
         for folder in folders:
             trim_queue(folder, max_bytes, shutil.disk_usage(ARCHIVE_QUEUE.parent).free, losses)
         with suppress(OSError):  # a full root disk must not stop the sending; stale metrics show as an old queue
-            temporary = target.with_suffix(".new")
-            temporary.write_text(
-                HELP
-                + "".join(
-                    format_queue_metrics(queue, time.time()) + losses.format_metrics(queue.name) for queue in folders
-                )
-            )
-            temporary.rename(target)
+            lines = (format_queue_metrics(queue, time.time()) + losses.format_metrics(queue.name) for queue in folders)
+            replace_text(target, HELP + "".join(lines))
         time.sleep(5)
     return 1
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from playbooks.host.backup.backup_state import BUDGET, due_record_name, read_state
+from playbooks.host.files import replace_text
 
 KINDS = {"full": "full", "diff": "incremental", "incr": "incremental"}
 RECENT_SECONDS = 300
@@ -121,10 +122,7 @@ def main() -> None:
     ]
     lines += format_state_metrics([stanza["name"] for stanza in json.loads(info.stdout)])
     with suppress(OSError):  # backups are repeated even if the root disk is full or no exporter is installed
-        temporary = target.with_suffix(".new")
-        temporary.write_text(HELP + "".join(f"{line}\n" for line in lines))
-        temporary.chmod(0o644)
-        temporary.rename(target)
+        replace_text(target, HELP + "".join(f"{line}\n" for line in lines), 0o644)
     for stanza in json.loads(info.stdout):
         for kind, pause in list_due_backups(stanza["name"]):
             start_backup(stanza["name"], kind, pause)

@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.files import replace_file, set_marker
+
 STATE = Path("/var/lib/govcloud-backup")
 BUDGET = "budget"
 
@@ -25,12 +27,11 @@ def read_state(name: str) -> dict[str, Any] | None:
 
 
 def write_state(name: str, state: dict[str, Any]) -> None:
-    (STATE / f"{name}.new").write_text(json.dumps(state))
-    (STATE / f"{name}.new").rename(STATE / name)
+    replace_file(STATE / name, json.dumps(state))
 
 
 def request_backup(stanza: str, kind: str) -> None:
-    (STATE / due_record_name(stanza, kind)).touch()
+    set_marker(STATE / due_record_name(stanza, kind), exists=True)
 
 
 def clear_request(stanza: str, kind: str) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import shutil
@@ -31,6 +30,7 @@ from playbooks.host.backup.restore_tables import (
     literal,
     run_subcommand,
 )
+from playbooks.host.files import try_lock
 
 READ_TIMEOUT_S = 60
 HEADER_BYTES = 2048
@@ -280,11 +280,9 @@ def abort_on_signals() -> None:
 
 @contextmanager
 def hold_load_lock(socket: str) -> Iterator[None]:
-    with Path(socket, "govcloud-restore.lock").open("w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise Failed("another restore is loading into this cluster") from None
+    with try_lock(Path(socket, "govcloud-restore.lock")) as is_held:
+        if not is_held:
+            raise Failed("another restore is loading into this cluster")
         yield
 
 

@@ -27,6 +27,7 @@ from playbooks.host.backup.restore_process import (
 )
 from playbooks.host.backup.restore_replay import find_replayed_segment, replay_wal
 from playbooks.host.backup.restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
+from playbooks.host.files import replace_text
 from playbooks.host.paths import PROGRAMS
 
 ROOT = Path("/var/lib/pgbackrest/scratch")
@@ -117,8 +118,7 @@ def _find_last_stop(stanza: dict[str, Any]) -> str:
 
 
 def write_json(path: Path, document: object) -> None:
-    path.with_suffix(".new").write_text(json.dumps(document))
-    path.with_suffix(".new").rename(path)
+    replace_text(path, json.dumps(document))
 
 
 def prepare(name: str, request: str) -> str:

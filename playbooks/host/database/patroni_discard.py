@@ -31,6 +31,7 @@ from playbooks.host.database.patroni_wal import (
     parse_forks,
     parse_lsn,
 )
+from playbooks.host.files import replace_file, replace_text, set_marker
 from playbooks.host.paths import DATA, METRICS_FOLDER, PROGRAMS
 from playbooks.host.systemd import systemctl
 
@@ -144,7 +145,7 @@ def _hash_wal(file: str, length: int, query: Query) -> str:
 
 def _save_copy(server: StoppedServer, reference: list[tuple[int, int]]) -> None:
     saved = answer_request(server, "save", reference, FOLDER)
-    Path(saved["path"], "automatic").touch()
+    set_marker(Path(saved["path"], "automatic"), exists=True)
     print(f"saved {saved['transactions']} transactions that the primary may lack in {saved['path']}")
 
 
@@ -156,7 +157,7 @@ def _save_commits(server: StoppedServer, source: WalHistory, query: Query) -> No
     if counted["transactions"] or not counted["exact"]:
         _save_copy(server, reference)
     if counted["tail"]:  # This permits a re-seed if the rewind fails.
-        SAVED_MARKER.write_text(json.dumps({"reference": reference, "tails": [counted["tail"]]}))
+        replace_file(SAVED_MARKER, json.dumps({"reference": reference, "tails": [counted["tail"]]}), 0o600)
 
 
 def record_refusal(facts: dict[str, Any]) -> None:
@@ -213,5 +214,4 @@ def list_space_metrics() -> Iterator[str]:
 
 def publish_metrics() -> None:
     with suppress(OSError):  # The previous metrics stay if the volume cannot be read.
-        METRICS.with_suffix(".new").write_text("".join([*list_metrics(), *list_space_metrics()]))
-        METRICS.with_suffix(".new").replace(METRICS)
+        replace_text(METRICS, "".join([*list_metrics(), *list_space_metrics()]))

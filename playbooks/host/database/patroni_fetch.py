@@ -14,6 +14,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from playbooks.host.files import flush_path
 from playbooks.host.paths import ARCHIVE_QUEUE, DATA
 
 ARCHIVES = Path("/etc/patroni/archives.json")
@@ -80,8 +81,7 @@ def fetch_segment(name: str, target: Path) -> bool:
             print(f"neither the archive queue nor a backup repository delivers {name}", file=sys.stderr)
             return False
         time.sleep(PAUSE_SECONDS)
-    with draft.open("rb") as written:
-        os.fsync(written.fileno())
+    flush_path(draft)
     draft.rename(target)
     return True
 

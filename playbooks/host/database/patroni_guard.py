@@ -23,8 +23,11 @@ from playbooks.host.database.patroni_leadership import LeaderCandidate, Message,
 from playbooks.host.database.patroni_rest import Refused
 from playbooks.host.database.patroni_revert import RevertWatch
 from playbooks.host.database.patroni_wal import ALONE_FOLDER, LOSSLESS_FOLDER
+from playbooks.host.files import set_marker
 
 SKIPPED_TIMELINE = "# Another server may have used this timeline.\n"
+FLUSH_WAIT_S = 1
+"""The loop that sets the markers also renews the leader lease, so it cannot wait for a stalled volume."""
 logger = logging.getLogger("patroni.guard")
 
 
@@ -130,11 +133,7 @@ def _query_server(login: dict[str, Any], text: str) -> str:
 
 def _set_marker(path: Path, *, exists: bool) -> None:
     try:
-        if exists:
-            path.parent.mkdir(exist_ok=True)
-            path.touch()
-        else:
-            path.unlink(missing_ok=True)
+        set_marker(path, exists=exists, wait_s=FLUSH_WAIT_S)
     except OSError as error:  # A full volume must not prevent a failover.
         logger.warning("Cannot update %s: %s", path, error)
 

@@ -19,6 +19,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
+from playbooks.host.files import replace_text
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.systemd import notify_watchdog
 
@@ -273,10 +274,7 @@ def check_once(conninfo: str, metrics_file: Path, horizon_file: Path) -> None:
         # No failure of this unit: PostgreSQL is stopped on purpose at times, and has its own health checks.
         print(f"the sizes of the databases were not checked: {' '.join(str(error).split())}")
         metrics = ""
-    draft = metrics_file.with_suffix(".new")
-    draft.write_text(metrics, encoding="utf-8")
-    draft.chmod(0o644)
-    draft.replace(metrics_file)
+    replace_text(metrics_file, metrics, 0o644)
 
 
 def main() -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from playbooks.host.database.patroni_discard import query_source, save_before_rewind
 from playbooks.host.database.patroni_rest import Refused
-from playbooks.host.files import flush_path
+from playbooks.host.files import flush_path, set_marker
 from playbooks.host.paths import DATA, PROGRAMS, locate_program
 
 REWIND_MARKER = DATA.with_name("rewinding")
@@ -102,8 +102,7 @@ def main(argv: list[str]) -> int:
         elif COPYING not in result.stderr:
             FAILED_MARKER.touch()
         if not result.returncode or COPYING not in result.stderr:
-            REWIND_MARKER.unlink()
-            flush_path(REWIND_MARKER.parent)
+            set_marker(REWIND_MARKER, exists=False)
     sys.stderr.buffer.write(result.stderr)
     return 1 if result.returncode else 0
 

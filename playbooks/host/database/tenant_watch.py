@@ -27,6 +27,7 @@ from playbooks.host.database import tenant_usage as usage
 from playbooks.host.database.patroni_limits import CONNINFO, Connection
 from playbooks.host.database.patroni_sizing import measure_memory_mb
 from playbooks.host.database.tenant_pooler import PoolerConsole
+from playbooks.host.files import replace_text
 
 OPTIONS = "-c statement_timeout=5s -c lock_timeout=200ms -c jit=off -c application_name=govcloud-tenant-watch"
 POOLER_CONNINFO = "user=pgbouncer dbname=pgbouncer host=/var/run/postgresql port=6432 connect_timeout=5"
@@ -66,8 +67,7 @@ class OveruseLog:
                 labels = f'owner="{name}",resource="{resource_name}",action="{action}"'
                 lines.append(f"govcloud_tenant_overuse_timestamp_seconds{{{labels}}} {at:.0f}\n")
         with suppress(OSError):  # Stale metrics are reported, and must not stop the checks.
-            self._path.with_suffix(".new").write_text("".join(lines), encoding="utf-8")
-            self._path.with_suffix(".new").replace(self._path)
+            replace_text(self._path, "".join(lines))
 
 
 class ServerWatch:

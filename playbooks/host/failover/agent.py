@@ -31,6 +31,7 @@ from playbooks.host.failover.policy import (
     build_transaction,
     decide_handover,
 )
+from playbooks.host.files import replace_text
 from playbooks.host.systemd import notify_ready, notify_watchdog
 
 METRICS = Path("/run/govcloud-failover/govcloud_failover.prom")
@@ -209,9 +210,7 @@ def keep_writing_metrics(observers: Sequence[Observer]) -> None:
     """Publish the metrics from a thread of its own, so that a stalled disk does not delay the pings."""
     while True:
         with contextlib.suppress(OSError):  # On a full disk the metrics go stale, which `status` reports.
-            temporary = METRICS.with_suffix(".new")
-            temporary.write_text("".join(format_metrics(observers)), encoding="utf-8")
-            temporary.replace(METRICS)
+            replace_text(METRICS, "".join(format_metrics(observers)))
         time.sleep(METRICS_SECONDS)
 
 

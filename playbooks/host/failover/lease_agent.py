@@ -22,6 +22,7 @@ from typing import Any
 
 from playbooks.host.etcd import connect_with_host_certificate
 from playbooks.host.failover.lease import Lease, Member
+from playbooks.host.files import replace_text
 from playbooks.host.systemd import notify_watchdog
 
 ROUTE = Path("/etc/govcloud/route")
@@ -174,10 +175,8 @@ class HolderCache:
 
     def save(self, holders: dict[str, str | None]) -> None:
         """Save each cluster's leader lease holder to disk. A write error, such as a full disk, is only logged."""
-        fresh = self.path.with_suffix(".new")
         try:
-            fresh.write_text(json.dumps(holders), encoding="utf-8")
-            fresh.replace(self.path)
+            replace_text(self.path, json.dumps(holders))  # A flush could delay the routing after a failover.
         except OSError as error:
             print(f"cannot save the lease holders: {error}")
 

@@ -20,6 +20,7 @@ from psycopg import sql
 
 from playbooks.host.database.patroni_databases import ensure_login_role
 from playbooks.host.database.patroni_limits import CONNINFO, Connection, end_sessions
+from playbooks.host.files import replace_text
 from playbooks.host.flows.migration import open_migration
 from playbooks.host.flows.replicator import open_replicator
 from playbooks.host.flows.settings import FlowEndpoint, FlowProblem, FlowSpec, convert_error, fetch_value, load_settings
@@ -150,9 +151,7 @@ def main() -> None:
     for thread in threads:
         thread.start()
     while all(thread.is_alive() for thread in threads):
-        draft = METRICS.with_suffix(".new")
-        draft.write_text("".join(one.format_metrics() for one in workers if is_primary.is_set()), encoding="utf-8")
-        draft.replace(METRICS)
+        replace_text(METRICS, "".join(one.format_metrics() for one in workers if is_primary.is_set()))
         time.sleep(STEP_PAUSE_S)
 
 

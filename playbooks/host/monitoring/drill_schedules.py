@@ -14,6 +14,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.files import replace_file
+
 FILE = "drill-schedules.prom"
 FIRST = "govcloud_drill_schedule_first_timestamp_seconds"
 WINDOW = "govcloud_drill_schedule_window_seconds"
@@ -55,10 +57,7 @@ def publish_schedules(drills: list[dict[str, Any]], folder: Path, now: float) ->
         series = f"{FIRST}{{{labels}}}"
         metrics.append(f"{series} {known.get(series) or find_first_time(drill, now)}\n")
         metrics.append(f"{WINDOW}{{{labels}}} {drill['window']}\n")
-    draft = file.with_suffix(".new")
-    draft.write_text("".join(sorted(metrics)), encoding="utf-8")
-    draft.chmod(0o644)
-    draft.replace(file)
+    replace_file(file, "".join(sorted(metrics)))
     for result in folder.glob("drill-run.*.prom"):
         text = result.read_text(encoding="utf-8")
         if not any(f"{{{labels}," in text for labels in by_labels):

@@ -17,7 +17,7 @@ from typing import Any
 
 import pymysql
 
-from playbooks.host.files import hold_lock
+from playbooks.host.files import hold_lock, set_marker
 from playbooks.host.mysql import accounts, applier, commit_time, diverged, group, member, records, space, swap, tenants
 from playbooks.host.mysql.backup import BACKUP_RECORD, BASE_WANTED
 from playbooks.host.mysql.group import Action, Decision, MemberStatus
@@ -170,7 +170,7 @@ class Agent:
             if own.state == group.OFFLINE and any(peer.has_majority for peer in peers.values()):
                 records.SAW_GROUP_END.unlink(missing_ok=True)
             if own.is_primary and any(peer.applier_failures for peer in peers.values()):
-                BASE_WANTED.touch()  # a restore could not replay that transaction either
+                set_marker(BASE_WANTED, exists=True, wait_s=0)  # a restore could not replay that transaction either
             decision = group.decide(own, peers, list(self._settings.members))
             if decision.action is Action.COPY and time.monotonic() < self._refusal[1]:
                 decision = Decision(Action.WAIT, self._refusal[0])

@@ -6,7 +6,6 @@ It needs several if the server has purged logs since the copy.
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import shutil
@@ -23,7 +22,7 @@ from threading import Event
 
 import pymysql
 
-from playbooks.host.files import hold_lock
+from playbooks.host.files import hold_lock, set_marker, try_lock
 from playbooks.host.mysql.accounts import read_sizes
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.other_engines import copy_other_engines
@@ -182,18 +181,6 @@ def _is_store_ready(server: str) -> bool:
     return fetch_status(server, "/_status", 3) is not None
 
 
-@contextmanager
-def try_lock(path: Path) -> Iterator[bool]:
-    """Hold a lock file during the block unless another process does, and yield whether this one has it."""
-    path.parent.mkdir(exist_ok=True)
-    with path.open("a") as file:
-        is_held = False
-        with suppress(BlockingIOError):
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            is_held = True
-        yield is_held
-
-
 def read_base_time() -> float:
     """Return the time of the copy that this member's stored logs continue, or 0."""
     return float(read_record(BACKUP_RECORD, {}).get("base", 0))
@@ -312,7 +299,7 @@ def _delete_expired(settings: Settings, snapshots: Sequence[Snapshot]) -> None:
         repository, now = Repository(settings), time.time()
         if now - read_record(EXPIRED_AT, 0) > DAY_S:
             if expired := list_expired(snapshots, settings.backup["days"], now):
-                PRUNE_WANTED.touch()
+                set_marker(PRUNE_WANTED, exists=True)
                 repository.run_locked("forget", *(one.id for one in expired))
             write_record(EXPIRED_AT, now)
         if PRUNE_WANTED.exists():

@@ -20,7 +20,7 @@ from typing import Any
 
 import pymysql
 
-from playbooks.host.files import hold_lock
+from playbooks.host.files import hold_lock, set_marker
 from playbooks.host.mysql import accounts, copies, group, install, member, records, rehearsal, restore
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
@@ -112,7 +112,7 @@ def hold(_settings: Settings) -> None:
 
 
 def release(_settings: Settings) -> None:
-    records.HOLD.unlink(missing_ok=True)
+    set_marker(records.HOLD, exists=False)
 
 
 def take_over(settings: Settings) -> None:
@@ -129,7 +129,7 @@ def take_over(settings: Settings) -> None:
         write_record(records.LAST_VIEW, [settings.name])
         write_record(records.PERMITS, [group.ALONE, *([group.AT_DR] if settings.is_dr else [])])
         records.ONCE_EXECUTED.unlink(missing_ok=True)
-        records.HOLD.unlink(missing_ok=True)
+        set_marker(records.HOLD, exists=False)
         records.WAS_RUNNING.touch()
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from playbooks.host.applications.download import download_artifact
 from playbooks.host.applications.reporting import InstallFailed
 from playbooks.host.applications.settings import Artifact
+from playbooks.host.files import flush_path
 from playbooks.host.mysql.server import build_command, run_program
 from playbooks.host.mysql.settings import (
     CONFIGURATION,
@@ -57,6 +58,7 @@ def install_program(settings: Settings) -> bool:
     (link := PROGRAM.with_suffix(".new")).unlink(missing_ok=True)
     link.symlink_to(target)
     link.replace(PROGRAM)
+    flush_path(PROGRAM.parent)
     return True
 
 
@@ -86,6 +88,7 @@ def prepare_start(settings: Settings) -> None:
         initialize_directory(draft := DATA.with_suffix(".new"), settings)
         write_record(INITIALIZED_WITH, settings.lower_case_table_names)
         draft.rename(DATA)
+        flush_path(DATA.parent)
     write_record(STARTED_WITH, _hash_start_inputs())
 
 

@@ -11,10 +11,9 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from playbooks.host.files import hold_lock
+from playbooks.host.files import hold_lock, try_lock
 from playbooks.host.mysql import backup, scratch, tables
 from playbooks.host.mysql.accounts import read_sizes
-from playbooks.host.mysql.backup import try_lock
 from playbooks.host.mysql.gtids import Intervals, count_gtids, parse_gtids, subtract_gtids
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import RUNTIME, Settings

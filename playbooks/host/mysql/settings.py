@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.files import flush_path
+from playbooks.host.files import replace_file
 
 SETTINGS = Path("/etc/govcloud/mysql/settings.json")
 CONFIGURATION = SETTINGS.with_name("my.cnf")
@@ -74,10 +74,4 @@ def read_record(path: Path, default: Any) -> Any:
 
 def write_record(path: Path, value: Any) -> None:
     """Replace a JSON file so that it survives a power loss."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with (draft := path.with_suffix(f".{os.getpid()}")).open("w", encoding="utf-8") as file:
-        json.dump(value, file)
-        file.flush()
-        os.fsync(file.fileno())
-    draft.replace(path)
-    flush_path(path.parent)
+    replace_file(path, json.dumps(value), writer=str(os.getpid()))

@@ -14,9 +14,8 @@ from contextlib import contextmanager, suppress
 
 import pymysql
 
-from playbooks.host.files import hold_lock
+from playbooks.host.files import hold_lock, try_lock
 from playbooks.host.mysql.accounts import end_sessions, lock_account
-from playbooks.host.mysql.backup import try_lock
 from playbooks.host.mysql.programs import (
     StoredProgram,
     create_programs,

@@ -16,6 +16,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from playbooks.host.etcd import QUORUM_READ, EtcdUnavailable, send_request
+from playbooks.host.files import replace_file, set_marker
 from playbooks.host.paths import TLS
 from playbooks.host.setup.unit_inputs import PlannedFiles, describe_writes
 from playbooks.host.systemd import systemctl
@@ -199,8 +200,7 @@ def remove_undeclared(settings: Settings, gateway: Gateway, deadline: float) -> 
 
 def start_without_data(state: str, members: str = "") -> None:
     """Start etcd with an empty data directory; `state` says whether the cluster of `members` is `new` or `existing`."""
-    FIRST_START.parent.mkdir(exist_ok=True)
-    FIRST_START.write_text(build_start_environment(state, members), encoding="utf-8")
+    replace_file(FIRST_START, build_start_environment(state, members))
     systemctl("daemon-reload")
     systemctl("enable", "etcd")
     systemctl("start", "--no-block", "etcd")
@@ -239,7 +239,7 @@ def wait_until_serving(settings: Settings, gateway: Gateway, deadline: float) ->
         if time.time() > deadline:
             raise Refused(f"{settings.name} does not serve reads: see 'journalctl -u etcd' and check the other members")
         time.sleep(0.3)
-    FIRST_START.unlink(missing_ok=True)
+    set_marker(FIRST_START, exists=False)
     return f"{settings.name} serves"
 
 
@@ -253,8 +253,7 @@ def compute_config_digest() -> str:
 
 def record_config_digest() -> None:
     """Record that the member runs with the current configuration files."""
-    CONFIG_DIGEST_FILE.parent.mkdir(exist_ok=True)
-    CONFIG_DIGEST_FILE.write_text(compute_config_digest(), encoding="ascii")
+    replace_file(CONFIG_DIGEST_FILE, compute_config_digest())
 
 
 def needs_restart() -> bool:

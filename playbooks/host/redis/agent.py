@@ -17,7 +17,7 @@ from typing import Any
 
 import redis
 
-from playbooks.host.files import replace_text
+from playbooks.host.files import replace_text, set_marker
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.redis.caches import (
     CHECK_PORT,
@@ -105,10 +105,10 @@ class Agent:
         if may_take_over and not mark.exists():
             self._servers[cache].execute_command("REPLICAOF", "NO", "ONE")
             self._servers[cache].flushall()
-            mark.touch()
+            set_marker(mark, exists=True, wait_s=0)
         elif elected and mark.exists():
             self._settings.connect(elected, cache).flushall()
-            mark.unlink()
+            set_marker(mark, exists=False, wait_s=0)
         return mark.exists()
 
     def _correct_role(self, cache: str, *, is_wrong: bool) -> None:

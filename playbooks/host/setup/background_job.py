@@ -18,6 +18,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
+from playbooks.host.files import read_json, replace_text
+
 PROGRESS_PREFIX = b"progress: "
 MAX_OUTPUT_BYTES = 1 << 20
 MAX_PROGRESS_CHARS = 200
@@ -56,8 +58,7 @@ def poll_job(request: JobRequest) -> dict[str, Any]:
     until = time.monotonic() + POLL_SECONDS
     while (active := is_running(request.folder)) and time.monotonic() < until:
         time.sleep(TICK_SECONDS)
-    path = request.folder / "state.json"
-    state: dict[str, Any] = json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
+    state: dict[str, Any] = read_json(request.folder / "state.json", {})
     ours = state.pop("argv", None) == request.argv and request.run in {"", state["run"]}
     idle = time.monotonic() - state.get("progressed", 0)
     return state | {"running": active, "started": started, "ours": ours, "idle": idle}
@@ -108,9 +109,7 @@ class JobSupervisor:
     def save(self, **changes: Any) -> None:
         """Update the job's state file, from which `poll_job` reports progress and the result."""
         self._state |= changes
-        new = self._request.folder / "state.new"
-        new.write_text(json.dumps(self._state), encoding="utf-8")
-        new.replace(self._request.folder / "state.json")
+        replace_text(self._request.folder / "state.json", json.dumps(self._state))
 
     def run_command(self, lock: int) -> None:
         """Run the job's command until it ends.

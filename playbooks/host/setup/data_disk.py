@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from playbooks.host.files import flush_path
+from playbooks.host.files import flush_path, replace_file
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.setup.disk_copy import CopyFailed, copy_final, copy_live, remove_tree, report_progress
 
@@ -194,8 +194,8 @@ def get_mount_unit(data: DataVolume) -> Path:
 def enable_mount_unit(data: DataVolume, disk: Path) -> None:
     """Mount the disk at every boot, and make the services require it so that they never start on an empty folder."""
     for service in data.units:
-        write(UNITS / f"{service}.service.d" / "disk.conf", f"[Unit]\nRequiresMountsFor={data.path}\n")
-    write(get_mount_unit(data), UNIT.format(disk=disk, path=data.path))
+        replace_file(UNITS / f"{service}.service.d" / "disk.conf", f"[Unit]\nRequiresMountsFor={data.path}\n")
+    replace_file(get_mount_unit(data), UNIT.format(disk=disk, path=data.path))
     run("systemctl", "daemon-reload")
     run("systemctl", "enable", get_mount_unit(data).name)
     run("sync", "--file-system", str(UNITS))  # systemctl does not flush the link that it makes
@@ -258,16 +258,7 @@ def count_blocks(path: Path) -> int:
 def write_location_metric(data: DataVolume, *, on_root: bool) -> None:
     """Write the metric that shows whether the data are still on the root disk although the host has a data volume."""
     if METRICS.parent.is_dir():
-        write(METRICS, f'govcloud_data_on_root_disk{{path="{data.path}"}} {int(on_root)}\n')
-
-
-def write(path: Path, text: str) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    new = path.with_name(f".{path.name}.new")
-    new.write_text(text, encoding="utf-8")
-    flush_path(new)
-    new.replace(path)
-    flush_path(path.parent)
+        replace_file(METRICS, f'govcloud_data_on_root_disk{{path="{data.path}"}} {int(on_root)}\n')
 
 
 def run(*argv: str) -> str:

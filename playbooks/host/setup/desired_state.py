@@ -16,6 +16,7 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.files import read_json, replace_file, set_marker
 from playbooks.host.packages import (
     FINISH_INTERRUPTED,
     INSTALL,
@@ -33,6 +34,7 @@ COMMAND_TIMEOUT_S = 600
 INSTALL_SECONDS = 900
 # Handlers are recorded here until they have run, so the next run completes them if this one is killed.
 PENDING = Path("/var/lib/govcloud/pending.json")
+REPEATED = PENDING.with_name("repeated.json")
 RUNS_WITH = Path("/var/lib/govcloud/runs-with")
 UNITS = Path("/etc/systemd/system")
 RELOAD = ["systemctl", "daemon-reload"]
@@ -77,12 +79,12 @@ def ensure_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
     `once` leaves an existing file alone. `check` is a command that validates the new file, whose path replaces %s. The
     optional handlers `run` (a command) and `restart` (a unit) are triggered when the file is created or changed.
     """
-    pending = read_pending()
+    pending, unconfirmed = read_pending(), list_unconfirmed_files(files, dry=dry)
     if not dry:
         pending = run_handlers(pending, "run")
     changed = []
     for file in files:
-        if not needs_update(file):
+        if not (is_outdated := needs_update(file)) and file["path"] not in unconfirmed:
             continue
         changed.append(file["path"])
         if dry:
@@ -91,11 +93,15 @@ def ensure_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
         # Run earlier files' commands first, as this file may depend on them, unless it triggers the same ones.
         if any(kind == "run" and [kind, what] not in todo for kind, what in pending):
             pending = run_handlers(pending, "run")
-        pending += [act for act in todo if act not in pending]
-        save_pending(pending)
-        write_file(file)
+        if added := [act for act in todo if act not in pending]:
+            pending += added
+            save_pending(pending)
+        if is_outdated:
+            write_file(file)
     if not dry:
         run_handlers(run_handlers(pending, "run"), "restart")
+        if unconfirmed:
+            replace_file(REPEATED, json.dumps(read_json(REPEATED, []) + unconfirmed))
     return changed
 
 
@@ -139,18 +145,14 @@ def set_permissions(path: Path, spec: dict[str, Any]) -> None:
 
 def write_file(file: dict[str, Any]) -> None:
     path = Path(file["path"])
-    path.parent.mkdir(parents=True, exist_ok=True)
-    new = path.with_name(f".{path.name}.govcloud")
-    new.unlink(missing_ok=True)
-    with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
-        opened.write(file["content"].encode())
-        opened.flush()
-        os.fsync(opened.fileno())
-    if "check" in file:
-        run_checked([word.replace("%s", str(new)) for word in file["check"]], path)
-    set_permissions(new, file)
-    record_write(path)
-    new.rename(path)
+
+    def prepare_draft(draft: Path) -> None:
+        if "check" in file:
+            run_checked([word.replace("%s", str(draft)) for word in file["check"]], path)
+        set_permissions(draft, file)
+        record_write(path)
+
+    replace_file(path, file["content"], desired_permissions(file)[2], prepare=prepare_draft)
 
 
 def remove_extra_files(exact: list[str], files: list[dict[str, Any]], *, dry: bool) -> list[str]:
@@ -159,7 +161,7 @@ def remove_extra_files(exact: list[str], files: list[dict[str, Any]], *, dry: bo
     extra = [path for folder in exact for path in Path(folder).rglob("*") if path.is_file() and str(path) not in kept]
     if not dry:
         for path in extra:
-            path.unlink()
+            set_marker(path, exists=False)
     return [str(path) for path in extra]
 
 
@@ -183,7 +185,7 @@ def ensure_units(units: dict[str, list[str]], planned: Collection[str] = (), *, 
     done = []
     for unit, inputs in units.items():
         record, found = RUNS_WITH / unit, hash_inputs(inputs) + describe_writes(inputs)
-        inputs_changed = bool(inputs) and not (record.exists() and record.read_text() == found)
+        inputs_changed = bool(inputs) and not (record.exists() and record.read_bytes() == found.encode())
         todo = ["enable"] if query_systemctl("is-enabled", unit) not in {"enabled", "static"} else []
         if query_systemctl("is-active", unit) != "active":
             todo.append("start")
@@ -198,8 +200,7 @@ def ensure_units(units: dict[str, list[str]], planned: Collection[str] = (), *, 
             # Without --no-reload, `enable` would reload all units.
             run_checked(["systemctl", *(["--no-reload"] if verb == "enable" else []), verb, unit])
         if inputs_changed:
-            record.parent.mkdir(parents=True, exist_ok=True)
-            record.write_text(found)
+            replace_file(record, found)
     return done
 
 
@@ -217,12 +218,25 @@ def query_systemctl(*args: str) -> str:
 
 
 def read_pending() -> list[Any]:
-    return list(json.loads(PENDING.read_text())) if PENDING.exists() else []
+    return list(read_json(PENDING, []))
 
 
 def save_pending(pending: list[Any]) -> None:
-    PENDING.parent.mkdir(parents=True, exist_ok=True)
-    PENDING.write_text(json.dumps(pending))
+    replace_file(PENDING, json.dumps(pending))
+
+
+def list_unconfirmed_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
+    """Return the files whose handlers must run again, because an older release left a damaged record of them.
+
+    That record may have belonged to any task, so REPEATED lists the files whose handlers have run since.
+    """
+    is_damaged = PENDING.exists() and read_json(PENDING, None) is None
+    if is_damaged and not dry:
+        replace_file(REPEATED, "[]")
+        save_pending([])
+    if (repeated := [] if is_damaged else read_json(REPEATED, None)) is None:
+        return []
+    return [file["path"] for file in files if handlers_for(file) and file["path"] not in repeated]
 
 
 def run_checked(argv: list[str], path: Path | None = None) -> None:
@@ -269,6 +283,8 @@ def describe_files(files: list[dict[str, Any]]) -> tuple[list[dict[str, str]], l
         if not path.is_file() or current_permissions(path) != wanted:
             actions.append("set {} to {}:{} {:04o}".format(path, *wanted))
         handlers += handlers_for(file)
+    unconfirmed = list_unconfirmed_files(files, dry=True)
+    handlers += (act for file in files if file["path"] in unconfirmed for act in handlers_for(file))
     actions += (f"{kind} {shlex.join(what) if kind == 'run' else what}" for kind, what in handlers)
     return diff, list(dict.fromkeys(actions))
 

@@ -17,6 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from playbooks.host.files import replace_file, set_marker
 from playbooks.host.packages import APT, FINISH_INTERRUPTED
 
 APPLICATION_SETTINGS = Path("/etc/govcloud/application")
@@ -85,12 +86,7 @@ def restart_stale_units(journal: dict[str, Any]) -> None:
 
 
 def write_journal(journal: dict[str, Any]) -> None:
-    fresh = JOURNAL.with_suffix(".new")
-    with fresh.open("w") as file:
-        json.dump(journal, file)
-        file.flush()
-        os.fsync(file.fileno())
-    fresh.replace(JOURNAL)
+    replace_file(JOURNAL, json.dumps(journal))
 
 
 def list_upgradable() -> dict[str, str]:
@@ -146,7 +142,7 @@ def undo() -> None:
 def done() -> None:
     if JOURNAL.exists():
         run("apt-get", "clean")
-        JOURNAL.unlink()
+        set_marker(JOURNAL, exists=False)
 
 
 def first() -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
 
-from playbooks.host.files import flush_path
+from playbooks.host.files import read_json, replace_file
 
 WRITES = Path("/var/lib/govcloud/writes.json")
 """An ID of govcloud's last write of each file."""
@@ -34,10 +34,7 @@ def hash_inputs(inputs: Sequence[str], planned: PlannedFiles | None = None) -> s
 
 
 def record_write(path: Path) -> None:
-    WRITES.parent.mkdir(parents=True, exist_ok=True)
-    (draft := WRITES.with_suffix(".new")).write_text(json.dumps(_read_writes() | {str(path): uuid.uuid4().hex[:8]}))
-    flush_path(draft)
-    draft.replace(WRITES)
+    replace_file(WRITES, json.dumps(_read_writes() | {str(path): uuid.uuid4().hex[:8]}))
 
 
 def describe_writes(inputs: Sequence[str]) -> str:
@@ -50,4 +47,4 @@ def describe_writes(inputs: Sequence[str]) -> str:
 
 
 def _read_writes() -> dict[str, str]:
-    return dict(json.loads(WRITES.read_text())) if WRITES.exists() else {}
+    return dict(read_json(WRITES, {}))

@@ -309,5 +309,5 @@ def test_mount_unit_is_flushed_with_its_link(tmp_path: Path, monkeypatch: pytest
 
     data_disk.enable_mount_unit(DataVolume(VOLUME, tmp_path / "data", ()), tmp_path / "disk")
 
-    assert events[:2] == [f"fsync {tmp_path}/.data.mount.new", f"fsync {tmp_path}"]
+    assert events[:2] == [f"fsync {tmp_path}/.data.mount.govcloud", f"fsync {tmp_path}"]
     assert events[-2:] == ["systemctl enable data.mount", f"sync --file-system {tmp_path}"]

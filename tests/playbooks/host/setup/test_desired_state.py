@@ -26,6 +26,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a h
 @pytest.fixture(autouse=True)
 def pending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(desired_state, "PENDING", tmp_path / "state" / "pending.json")
+    monkeypatch.setattr(desired_state, "REPEATED", tmp_path / "state" / "repeated.json")
     monkeypatch.setattr(desired_state, "RUNS_WITH", tmp_path / "state" / "runs-with")
     monkeypatch.setattr(unit_inputs, "WRITES", tmp_path / "state" / "writes.json")
     return desired_state.PENDING
