@@ -37,6 +37,8 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         **({"monitoring_flows": flows} if flows else {}),
         "monitoring_address": host.address,
         "monitoring_cloud": registry.cloud.name,
+        "monitoring_departments": {one.name: one.department for one in registry.hosts},
+        "monitoring_volume_gb": registry.service(host).volume_gb,
         "monitoring_peers": [peer.peer for peer in registry.of_service(host.service)],
         "monitoring_webhook": registry.service(host).webhook or "",
         "monitoring_targets": [

@@ -36,6 +36,7 @@ PROGRAMS = {
     "govcloud-redis": (f"{SYSTEM} -I", "redis.command"),
     "govcloud-venv": (SYSTEM, "setup.virtual_environment"),
     "lease_agent.py": (SYSTEM, "failover.lease_agent"),
+    "log_upkeep.py": (SYSTEM, "monitoring.log_upkeep"),
     "mysql_agent.py": (SYSTEM, "mysql.agent"),
     "object_restore.py": (SWIFT, "object_store.restore"),
     "object_server.py": (SWIFT, "object_store.server"),

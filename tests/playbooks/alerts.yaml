@@ -226,6 +226,12 @@ LogsMissing:
   up{job="node",instance="a"}: 1
   up{job="prometheus"}: 1
   govcloud_log_timestamp_seconds{host="a"}: [0, -1000]
+LogsNearLimit:
+  govcloud_log_limit_bytes: 100
+  govcloud_log_bytes{host="a"}: 40
+  govcloud_log_bytes{host="b"}: [39, 41]
+LogsDeletedEarly:
+  govcloud_log_deleted_timestamp_seconds{host="a"}: [-90000, 0]
 FsyncOff:
   govcloud_pg_fsync: [1, 0]
 ArchiveCommandChanged:

@@ -129,3 +129,15 @@ def test_multipart_upload_can_have_as_many_parts_as_in_s3(server: str) -> None:
     assert settings.getint("filter:s3api", "max_upload_part_num") == 10_000
     assert settings.getint("filter:slo", "max_manifest_segments") >= 10_000
     assert settings.getint("filter:slo", "max_manifest_size") > 10_000 * 3 * 1024
+
+
+@pytest.mark.parametrize(("volume_gb", "limits"), [(100, ["40000MB"]), (0, [])])
+def test_metrics_leave_most_of_the_monitoring_volume_free(volume_gb: int, limits: list[str]) -> None:
+    """The logs are guaranteed 40% of it, and 20% stay free."""
+    text = render_template(
+        "monitoring", "prometheus.conf.j2", DATABASE, monitoring_address="", monitoring_volume_gb=volume_gb
+    )
+    command = text.replace("\\\n", "").splitlines()[-1]
+
+    assert command.startswith("ExecStart=/usr/bin/prometheus ")
+    assert re.findall(r"retention\.size=(\S+)", command) == limits

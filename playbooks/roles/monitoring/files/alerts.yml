@@ -1215,6 +1215,27 @@ groups:
             monitoring servers.
           action_zh: "执行 `govcloud recover`。检查该主机上的 `govcloud-log-shipper`，以及监控服务器上的 `govcloud-log-receiver` 和剩余空间。"
           runbook_url: docs/reference/alerts.md#logsmissing
+      - alert: LogsNearLimit
+        expr: sum without (host) (govcloud_log_bytes) > 0.8 * govcloud_log_limit_bytes
+        for: 5m
+        labels: {rule: S10, severity: warning}
+        annotations:
+          summary: "The logs on {{ $labels.instance }} use over 80% of their space, and will be deleted early when it is full"
+          summary_zh: "{{ $labels.instance }} 上的日志已占用其可用空间的 80% 以上，占满后将被提前删除"
+          action: "Raise the monitoring service's `volume_gb` and deploy, or reduce the logging of the hosts with the highest `govcloud_log_bytes`."
+          action_zh: "调大监控服务的 `volume_gb` 后部署，或减少 `govcloud_log_bytes` 最高的主机的日志量。"
+          runbook_url: docs/reference/alerts.md#logsnearlimit
+      - alert: LogsDeletedEarly
+        expr: time() - govcloud_log_deleted_timestamp_seconds < 86400
+        labels: {rule: S10, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} deleted logs of {{ $labels.host }} before the end of their retention period"
+          summary_zh: "{{ $labels.instance }} 在留存期满前删除了 {{ $labels.host }} 的日志"
+          action: >-
+            Reduce that host's logging, or raise the monitoring service's `volume_gb` and deploy. The files
+            `/var/lib/monitoring/logs/HOST/DATE.deleted` name the lost days.
+          action_zh: "减少该主机的日志量，或调大监控服务的 `volume_gb` 后部署。文件 `/var/lib/monitoring/logs/HOST/DATE.deleted` 标明了丢失的日期。"
+          runbook_url: docs/reference/alerts.md#logsdeletedearly
   - name: data-flows
     rules:
       - alert: DataFlowStopped

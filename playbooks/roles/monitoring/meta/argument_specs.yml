@@ -10,6 +10,8 @@ argument_specs:
       monitoring_targets: {type: list, elements: dict, required: true, description: Targets in the format of file discovery.}
       monitoring_names: {type: list, elements: dict, required: true, description: DNS names with their TTL and servers.}
       monitoring_links: {type: list, elements: dict, required: true, description: Declared round trips between sites.}
+      monitoring_departments: {type: dict, required: true, description: The department of each host that sends logs.}
+      monitoring_volume_gb: {type: int, required: true, description: The size of the data volume; 0 without one.}
       monitoring_drills: {type: list, elements: dict, default: [], description: The scheduled drills with their calendars and windows.}
       monitoring_log_days: {type: int, default: 186, description: How long logs are kept.}
       monitoring_metric_days: {type: int, default: 30, description: How long metrics are kept.}

@@ -28,9 +28,7 @@ monitoring_files:
   - path: /etc/govcloud/log-receiver.conf
     content: "{{ lookup('govcloud_template', 'log-receiver.conf.j2') }}"
     check: [/usr/sbin/rsyslogd, -N1, -f, "%s"]
-  - path: /usr/local/sbin/govcloud-log-upkeep
-    content: "{{ lookup('ansible.builtin.file', 'log-upkeep', rstrip=false) }}"
-    mode: "0755"
+  - {path: /etc/govcloud/log-departments.json, content: "{{ monitoring_departments | to_nice_json }}"}
   - {path: /etc/govcloud/drill-schedules.json, content: "{{ monitoring_drills | to_nice_json }}"}
   - path: /etc/systemd/system/govcloud-drill-schedules.service
     content: "{{ lookup('ansible.builtin.file', 'drill-schedules.service', rstrip=false) }}"
