@@ -39,6 +39,7 @@ def install_program(settings: Settings) -> bool:
     target = _locate_program(settings.packages)
     if PROGRAM.resolve() == target:
         return False
+    remove_unused_programs()
     shutil.rmtree(target, ignore_errors=True)
     target.mkdir(parents=True)
     with tempfile.TemporaryDirectory(dir=target.parent) as folder:
@@ -60,6 +61,14 @@ def install_program(settings: Settings) -> bool:
     link.replace(PROGRAM)
     flush_path(PROGRAM.parent)
     return True
+
+
+def remove_unused_programs() -> None:
+    """Delete the builds other than the installed one and the one that the server started with."""
+    used = {PROGRAM.resolve(), Path(read_record(STARTED_WITH, "").rpartition(" ")[0])}
+    for folder in PROGRAM.parent.glob("mysql-" + "[0-9a-f]" * 12):
+        if folder.resolve() not in used:
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def unpack_package(file: Path, target: Path) -> None:
