@@ -26,6 +26,7 @@ from playbooks.host.database.patroni_rest import SETTINGS, PatroniNode, Refused,
 from playbooks.host.database.patroni_sizing import HostSize, measure_memory_mb, size_parameters
 from playbooks.host.packages import read_installed_versions
 from playbooks.host.paths import DATA, PATRONI_VENV, TLS, locate_program
+from playbooks.host.setup.virtual_environment import find_pending_environment, switch_environment
 from playbooks.host.systemd import systemctl
 from playbooks.host.tls import create_tls_context
 
@@ -52,7 +53,8 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
 
     `leads` says whether this node is the leader of its cluster. `debian` is None if that package is not installed.
     """
-    installed = next(PATRONI_VENV.glob("lib/python*/site-packages/patroni-*.dist-info"), None)
+    environment = find_pending_environment(PATRONI_VENV) or PATRONI_VENV
+    installed = next(environment.glob("lib/python*/site-packages/patroni-*.dist-info"), None)
     actual = HostSize(measure_memory_mb(), shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
     return {
         "promoted": None if (DATA / "PG_VERSION").exists() else find_promoted_cluster(scope, peers),
@@ -96,7 +98,14 @@ def converge_node(node: PatroniNode, wanted: dict[str, Any], standbys: int, time
     seeded = (DATA / "PG_VERSION").exists() or any(m.get("state") in RUNNING for m in node.members())
     hint = "" if seeded else "; if no node has data any more, run: govcloud restore --rebuild"
     failure = f"{node.name} is not healthy: see 'journalctl -u patroni'{hint}"
-    wait_with_progress(failure, lambda: is_healthy(node.status()), timeout, lambda: measure_node(node))
+    try:
+        wait_with_progress(failure, lambda: is_healthy(node.status()), timeout, lambda: measure_node(node))
+    except Refused:
+        if not find_pending_environment(PATRONI_VENV):
+            raise
+        # The installed version may be the fault, and an unhealthy node never gets its turn to restart.
+        changes += restart_patroni()
+        wait_until_healthy(node, timeout)
     if get_role(node.status()) not in LEADER_ROLES:
         return changes
     # A leader may run briefly before the dynamic configuration is in etcd; Patroni refuses changes until then.
@@ -171,11 +180,10 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         return []
     changes: list[str] = []
     since = read_start_time()
-    if read_newest_mtime(*list_restart_inputs()) > since:
+    if find_pending_environment(PATRONI_VENV) or read_newest_mtime(*list_restart_inputs()) > since:
         wait_for_other_nodes(node, standbys, timeout)
         changes += reload_if_changed(since) + switch_over(node, timeout)
-        systemctl("restart", "patroni")
-        changes.append("restarted Patroni")
+        changes += restart_patroni()
     else:
         changes += reload_if_changed(since)
     wait_until_healthy(node, timeout)
@@ -187,6 +195,16 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         changes.append("restarted PostgreSQL")
         wait_until_healthy(node, timeout)
     return changes
+
+
+def restart_patroni() -> list[str]:
+    """Restart Patroni, with its new Python packages if a build is pending."""
+    try:
+        switch_environment(PATRONI_VENV)
+    except OSError as error:
+        raise Refused(f"Patroni was not restarted, because {PATRONI_VENV} cannot be updated: {error}") from error
+    systemctl("restart", "patroni")
+    return ["restarted Patroni"]
 
 
 def stop_node(node: PatroniNode, timeout: float) -> list[str]:

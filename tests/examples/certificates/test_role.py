@@ -55,7 +55,7 @@ def test_role_installs_the_whole_program_at_its_released_path(tmp_path: Path) ->
     package, written = Path(certificates.__file__).parent, record_role_files(PLAYBOOKS_DIR, tmp_path)
     sources = (path for path in package.rglob("*") if path.is_file() and "__pycache__" not in path.parts)
 
-    assert {path: text for path, text in written.items() if path.startswith("/opt/")} == {
+    assert {path: text for path, text in written.items() if path.startswith("/opt/govcloud/app-")} == {
         f"/opt/govcloud/app-program/certificates/{path.relative_to(package)}": path.read_text(encoding="utf-8")
         for path in sources
     }

@@ -51,4 +51,9 @@ app_bucket:
   access_key: "{{ app_scans.access_key }}"
   secret_file: /etc/govcloud/app/scans.secret
   endpoints: "{{ app_scans.endpoints }}"
-app_reads: ["{{ app_program }}", /etc/govcloud/app, /etc/systemd/system/govcloud-app.service, /opt/govcloud/app/requirements.sha256]
+app_reads:
+  - "{{ app_program }}"
+  - /etc/govcloud/app
+  - /etc/systemd/system/govcloud-app.service
+  - /opt/govcloud/app/requirements.sha256
+  - /opt/govcloud/app.switched

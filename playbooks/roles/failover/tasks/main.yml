@@ -16,6 +16,7 @@
         - /usr/local/lib/govcloud/failover_stalls.py
         - /etc/govcloud/stall-watch.json
         - /etc/systemd/system/govcloud-stall-watch.service
+        - /opt/govcloud/patroni/requirements.sha256
   when: failover_stall_cluster is defined
 
 - name: Stop the failover agent if no tier needs it

@@ -51,3 +51,4 @@ object_store_units:
     - /etc/swift
     - /etc/systemd/system/govcloud-objects.service
     - /opt/govcloud/object-store/requirements.sha256
+    - /opt/govcloud/object-store.switched

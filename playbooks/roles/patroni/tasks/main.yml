@@ -28,9 +28,22 @@
 
 - name: Install Patroni
   govcloud_run:
-    argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/patroni, patroni]
+    argv: [/usr/local/sbin/govcloud-venv, /opt/govcloud/patroni, patroni, "--imports=patroni.__main__,patroni.postgresql,patroni.dcs.etcd3,psycopg"]
   register: patroni_venv
   changed_when: "'changed' in patroni_venv.stdout"
+
+- name: Keep the running version if another host could not build the new one
+  ansible.builtin.assert:
+    that: patroni_failed_hosts | length == 0
+    fail_msg: >-
+      The new Python packages could not be built on {{ patroni_failed_hosts | join(', ') }}, so this host was not switched.
+      Repair that, then deploy again
+    quiet: true
+  vars:
+    patroni_failed_hosts: >-
+      {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('govcloud_service', 'equalto', govcloud_service)
+      | selectattr('patroni_venv.rc', 'defined') | selectattr('patroni_venv.rc') | map(attribute='inventory_hostname') | list }}
+  when: "'pending' in patroni_venv.stdout | default('')"
 
 - name: Predict an update of the Python packages
   govcloud_host:
@@ -104,18 +117,6 @@
 - name: Configure the connection pooler
   ansible.builtin.import_tasks: pooler.yml
 
-# It runs on every host, because any of them can become the primary.
-- name: Enforce the size limits of the applications' databases
-  govcloud_host:
-    files: "{{ patroni_limits_files }}"
-    serve: {govcloud-database-limits: ["{{ patroni_tools }}/patroni_limits.py", /etc/systemd/system/govcloud-database-limits.service]}
-  when: patroni_databases | selectattr('limits', 'defined') | length > 0
-
-- name: Run the tenant watch
-  govcloud_host:
-    files: "{{ patroni_tenant_files }}"
-    serve: {govcloud-tenant-watch: ["{{ patroni_tools }}/tenant_watch.py", /etc/systemd/system/govcloud-tenant-watch.service]}
-
 # Patroni chooses the synchronous standbys while the standby clusters start.
 - name: Wait for a synchronous standby
   govcloud_run:
@@ -146,6 +147,19 @@
   register: patroni_turned
   changed_when: "'changed' in patroni_turned.stdout"
 
+- name: Keep the leaders' version if a replica at any site did not come back
+  ansible.builtin.assert:
+    that: patroni_failed_hosts | length == 0
+    fail_msg: >-
+      Patroni's restart failed on {{ patroni_failed_hosts | join(', ') }}, so this host was not switched.
+      Repair that, then deploy again
+    quiet: true
+  vars:
+    patroni_failed_hosts: >-
+      {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('govcloud_service', 'equalto', govcloud_service)
+      | selectattr('patroni_turned.rc', 'defined') | selectattr('patroni_turned.rc') | map(attribute='inventory_hostname') | list }}
+  when: "'pending' in patroni_venv.stdout | default('') and patroni_turned is not changed"
+
 - name: Apply new settings on the leader
   govcloud_run:
     argv: "{{ patroni_turn + ['--role=leader'] }}"
@@ -165,11 +179,37 @@
   changed_when: "'changed' in patroni_turned_again.stdout"
   when: ansible_play_hosts | map('extract', hostvars, 'patroni_turned') | selectattr('changed') | length > 0
 
+# The agents use Patroni's Python packages, so they restart after the switch.
+# This one runs on every host, because any of them can become the primary.
+- name: Enforce the size limits of the applications' databases
+  govcloud_host:
+    files: "{{ patroni_limits_files }}"
+    serve:
+      govcloud-database-limits:
+        - "{{ patroni_tools }}/patroni_limits.py"
+        - /etc/systemd/system/govcloud-database-limits.service
+        - /opt/govcloud/patroni/requirements.sha256
+  when: patroni_databases | selectattr('limits', 'defined') | length > 0
+
+- name: Run the tenant watch
+  govcloud_host:
+    files: "{{ patroni_tenant_files }}"
+    serve:
+      govcloud-tenant-watch:
+        - "{{ patroni_tools }}/tenant_watch.py"
+        - /etc/systemd/system/govcloud-tenant-watch.service
+        - /opt/govcloud/patroni/requirements.sha256
+
 # After the last flow is removed, the agent still has to drop its slots.
 - name: Run the data flow agent
   govcloud_host:
     files: "{{ patroni_flow_files }}"
-    serve: {govcloud-flows: ["{{ patroni_tools }}/flow_agent.py", /etc/patroni/flows.json, /etc/systemd/system/govcloud-flows.service]}
+    serve:
+      govcloud-flows:
+        - "{{ patroni_tools }}/flow_agent.py"
+        - /etc/patroni/flows.json
+        - /etc/systemd/system/govcloud-flows.service
+        - /opt/govcloud/patroni/requirements.sha256
   when: patroni_flow_accounts | length > 0 or patroni_look.flows | default(false)
 
 - name: End the sessions that may have logged in with a retired password

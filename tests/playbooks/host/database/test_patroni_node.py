@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -83,3 +84,39 @@ def test_running_node_reloads_early_only_for_a_new_peer(
     monkeypatch.setattr(patroni_node, "reload_if_changed", lambda _: ["reloaded"])
 
     assert patroni_node.converge_node(NODE, {}, 0, 0) == changes
+
+
+@pytest.fixture
+def restarts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Give the node a pending build; return the list that records the version in use at each restart."""
+    for name, version in (("patroni", "old"), ("patroni.new", "new")):
+        (tmp_path / name / f"lib/python3.{sys.version_info.minor}").mkdir(parents=True)
+        (tmp_path / name / "requirements.sha256").write_text(version)
+    versions, mark = list[str](), tmp_path / "patroni/requirements.sha256"
+    monkeypatch.setattr(patroni_node, "PATRONI_VENV", mark.parent)
+    monkeypatch.setattr(patroni_node, "systemctl", lambda *_: versions.append(mark.read_text()))
+    return versions
+
+
+def test_node_switches_its_packages_only_with_its_restart(fake_cluster: FakeCluster, restarts: list[str]) -> None:
+    """It keeps the old ones outside its turn, and while another node is down."""
+    fake_cluster("replica", "start failed", pending=False)
+    patroni_node.converge_node(NODE, {}, 0, 0)
+    apply_settings(NODE, "leader", 1, 0)
+    with pytest.raises(Refused):
+        apply_settings(NODE, "replica", 1, 0)
+    assert restarts == []
+
+    fake_cluster("replica", "running", pending=False)
+    assert [apply_settings(NODE, "replica", 1, 0) for _ in range(2)] == [["restarted Patroni"], []]
+    assert restarts == ["new"]
+
+
+def test_node_that_an_update_broke_takes_the_next_update(
+    fake_cluster: FakeCluster, restarts: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Waiting for its health first would block the repair."""
+    fake_cluster("replica", "running", pending=False)
+    monkeypatch.setattr(patroni_node, "is_healthy", lambda _: restarts == ["new"])
+
+    assert patroni_node.converge_node(NODE, {}, 0, 0) == ["restarted Patroni"]
