@@ -1,27 +1,37 @@
 """Keeps every overwritten or deleted object of an application, in an account for which no key exists.
 
-Swift's versioned writes make the copy before the change. They are applied here to all buckets of an account, so that
-the application cannot turn them off, and to the parts of multipart objects too.
+The copy is made before the change, in the format of Swift's versioned writes. This applies to all buckets of an
+account, so that the application cannot turn it off, and to the parts of multipart objects too.
+
+Swift keeps the version with the latest timestamp, so every change is stamped later than the version that it replaces.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import secrets
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from typing import Any
+from urllib.parse import quote
 
-from swift.common.middleware.versioned_writes.legacy import VersionedWritesContext
+from swift.common.constraints import check_utf8
+from swift.common.middleware.versioned_writes.legacy import DELETE_MARKER_CONTENT_TYPE
 from swift.common.swob import (
     HTTPBadRequest,
     HTTPForbidden,
     HTTPPreconditionFailed,
     HTTPServiceUnavailable,
     Request,
+    Response,
     wsgi_to_str,
     wsgify,
 )
+from swift.common.utils import FileLikeIter, Timestamp, closing_if_possible, drain_and_close
+from swift.common.wsgi import make_pre_authed_request
 from swift.proxy.controllers.base import get_container_info
 
-from playbooks.host.folder_protocol import PLACEHOLDER_KEY
+from playbooks.host.folder_protocol import PLACEHOLDER_KEY, WRITER_HEADER
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
 from playbooks.host.object_store.replicas import Answer, find_newest
 
@@ -36,11 +46,42 @@ RESTORING = "govcloud.restoring"
 """The key of the WSGI environment that exempts a restore from these limits. Clients cannot set it."""
 NEWEST = "govcloud.newest"
 """The key of the WSGI environment in which an earlier filter leaves the newest state of the request's object."""
+PARTS_SUFFIX = "+segments"
+"""The container BUCKET+segments has a marker NAME/UPLOAD for each unfinished upload, and parts NAME/UPLOAD/NUMBER."""
+MULTIPART_SIZE = "X-Object-Sysmeta-Slo-Size"
+DELETION = {"Content-Type": DELETE_MARKER_CONTENT_TYPE, "Content-Length": "0"}
+"""The headers of the version that records a deletion."""
+DISCARDED = {202, 409}
+"""Swift's statuses for an upload and a deletion that it discarded, because a replica has a later timestamp."""
+WRITE_ATTEMPTS = 5
 
 
 def get_history_account(account: str) -> str:
     """Return the Swift account with the history of another one. A storage name cannot contain `+`."""
     return f"{account}+history"
+
+
+def read_history_limit(account: str) -> int:
+    """Return the bytes that the history of a Swift account may have; 0 if it keeps none."""
+    return int(read_accounts()["history"].get(account.removeprefix(ACCOUNT_PREFIX), {}).get("bytes", 0))
+
+
+def locate_version(path: str, since: str) -> str:
+    """Return the ACCOUNT/CONTAINER/NAME in the history for the version of an object that has a timestamp."""
+    account, _, rest = path.partition("/")
+    return f"{get_history_account(account)}/{VERSIONS}/{len(rest.encode()):03x}{rest}/{since}"
+
+
+def build_version_headers(headers: Mapping[str, str], replaced_at: str) -> dict[str, str]:
+    """Return the headers of an object's copy in the history. Its retention counts from `replaced_at`."""
+    kept = {key: value for key, value in headers.items() if key != "X-Delete-At"}
+    if size := kept.get(MULTIPART_SIZE):
+        kept["Content-Type"] = f"{kept['Content-Type'].partition(';swift_bytes=')[0]};swift_bytes={size}"
+    return kept | {"X-Timestamp": replaced_at}
+
+
+def is_placeholder(headers: Mapping[str, str]) -> bool:
+    return f"X-Object-Meta-{PLACEHOLDER_KEY}" in headers and headers["Content-Length"] == "0"
 
 
 def parse_version_name(name: str) -> tuple[str, float]:
@@ -68,38 +109,70 @@ class History:
 
     @wsgify  # type: ignore[untyped-decorator]  # Swift has no type annotations
     def __call__(self, request: Request) -> Any:
-        account, _, name = split_request_path(request)
+        _, _, name = split_request_path(request)
         is_restoring, newest = request.environ.get(RESTORING), request.environ.pop(NEWEST, None)
         if not name or request.method not in {"PUT", "DELETE"}:
             return self.app
         if request.method == "PUT" and len(name.encode(errors="surrogateescape")) > NAME_LIMIT and not is_restoring:
             return HTTPBadRequest(body=b"The object's name is too long.")
-        limit = read_accounts()["history"].get(account.removeprefix(ACCOUNT_PREFIX), {}).get("bytes")
-        if not limit and not newest:
-            return self.app
-        return find_refusal(request) or self._keep_version(request, newest, limit)
+        if not check_utf8(wsgi_to_str(request.path_info)):
+            return self.app  # which refuses the name
+        return find_refusal(request) or self._write(request, newest)
 
-    def _keep_version(self, request: Request, newest: Answer | None, limit: int) -> Any:
+    def _write(self, request: Request, newest: Answer | None) -> Response:
+        """Apply a change, and repeat it if Swift discards it, which happens before the body is read."""
         account, container, name = split_request_path(request)
-        newest = newest or find_newest(self.app, account, container, name)
-        if not newest.exists:
-            if newest.timestamp:  # a replica that missed the deletion must not refuse the name
-                request.headers.pop("If-None-Match", None)
-            return self.app
-        if request.method == "PUT" and request.headers.get("If-None-Match") == "*":
-            return HTTPPreconditionFailed(request=request)
-        is_placeholder = (
-            f"X-Object-Meta-{PLACEHOLDER_KEY}" in newest.headers and newest.headers["Content-Length"] == "0"
-        )
-        if is_placeholder or not limit:
-            return self.app
-        history = get_history_account(account)
-        if not request.environ.get(RESTORING):
-            self._require_space(request, history, newest, limit)
-        context, path = VersionedWritesContext(self.app, self.app.logger), request.path_info.split("/", 3)[3]
-        if request.method == "PUT":
-            return context.handle_obj_versions_put(request, VERSIONS, "v1", history, path)
-        return context.handle_obj_versions_delete_push(request, VERSIONS, "v1", history, container, path)
+        limit = read_history_limit(account)
+        needs_lookup = limit or request.method == "DELETE"
+        request.environ.setdefault("swift.infocache", {})
+        # A mount must send its write again, so that it is checked against the other host's change.
+        for attempt in range(1 if newest and WRITER_HEADER in request.headers else WRITE_ATTEMPTS):
+            if attempt or (needs_lookup and not newest):
+                newest = find_newest(self.app, account, container, name)
+            change = Request(request.environ.copy())
+            if newest:
+                self._prepare_change(change, newest, limit)
+            response = change.get_response(self.app)
+            if response.status_int not in DISCARDED:
+                return response
+            drain_and_close(response)
+        return HTTPServiceUnavailable(body=b"Other requests are changing the object.")
+
+    def _prepare_change(self, request: Request, newest: Answer, limit: int) -> None:
+        """Copy the current version to the history, and give the request its timestamp."""
+        account, container, name = split_request_path(request)
+        path = f"{account}/{container}/{name}"
+        if newest.exists and request.method == "PUT" and request.headers.get("If-None-Match") == "*":
+            raise HTTPPreconditionFailed(request=request)
+        if newest.timestamp and not newest.exists:  # a replica that missed the deletion must not refuse the name
+            request.headers.pop("If-None-Match", None)
+        if request.method == "PUT" and _is_upload_marker(container, name):
+            # Swift refuses to complete an upload that began in the future of its own clock.
+            newest = replace(newest, clock_correction=min(0, newest.clock_correction))
+        if is_kept := limit and newest.exists and not is_placeholder(newest.headers):
+            if not request.environ.get(RESTORING):
+                self._require_space(request, get_history_account(account), newest, limit)
+            self._copy_current(request, path, _choose_timestamp(newest))
+        stamp = request.headers["X-Timestamp"] = _choose_timestamp(newest)
+        if is_kept and request.method == "DELETE":
+            self._add_version(request, locate_version(path, stamp), build_version_headers(DELETION, stamp), [])
+
+    def _copy_current(self, request: Request, path: str, replaced_at: str) -> None:
+        reading = make_pre_authed_request(request.environ, "GET", quote(f"/v1/{path}"), headers={"X-Newest": "true"})
+        source = reading.get_response(self.app)
+        with closing_if_possible(source.app_iter):
+            if source.is_success:
+                version = locate_version(path, source.headers["X-Timestamp"])
+                self._add_version(request, version, build_version_headers(source.headers, replaced_at), source.app_iter)
+            elif source.status_int != 404:
+                raise HTTPServiceUnavailable(body=b"The current version cannot be read.")
+
+    def _add_version(self, request: Request, path: str, headers: Mapping[str, str], body: Iterable[bytes]) -> None:
+        upload = make_pre_authed_request(request.environ, "PUT", quote(f"/v1/{path}"), headers=headers)
+        upload.environ.update({"wsgi.input": FileLikeIter(body), "swift.content_type_overridden": True})
+        drain_and_close(response := upload.get_response(self.app))
+        if not response.is_success:  # here 202 means that another request has copied the same version
+            raise HTTPServiceUnavailable(body=b"The history cannot be written.")
 
     def _require_space(self, request: Request, history: str, current: Answer, limit: int) -> None:
         """Refuse a change if history is full. Expiring versions early would let an intruder remove them by writing."""
@@ -108,6 +181,16 @@ class History:
             raise HTTPServiceUnavailable(body=b"The history cannot be reached.")
         if info["bytes"] + int(current.headers["Content-Length"]) > limit:
             raise HTTPForbidden(body=b"The history is full.")
+
+
+def _choose_timestamp(newest: Answer) -> str:
+    """Return the present time, unless `newest` is later. The random step keeps two servers from choosing the same."""
+    successor = Timestamp(newest.timestamp.normal, delta=1 + secrets.randbelow(100))
+    return str(max(Timestamp(time.time() + newest.clock_correction), successor).internal)
+
+
+def _is_upload_marker(container: str, name: str) -> bool:
+    return container.endswith(PARTS_SUFFIX) and not name.rpartition("/")[2].isdigit()
 
 
 def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable[[Any], History]:

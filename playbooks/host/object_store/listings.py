@@ -1,10 +1,12 @@
 """Makes each replica list the objects that it holds, so that a quorum of listings names every acknowledged object.
 
-An object server records a write in the listing of its own replica, instead of one that the proxy chose.
+An object server records a write in the listing of its own replica, instead of one that the proxy chose. It also
+reports its clock in every answer.
 """
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -12,7 +14,7 @@ from swift.account.backend import AccountBroker
 from swift.common.ring import Ring
 from swift.container.backend import ContainerBroker
 
-from playbooks.host.object_store.replicas import ANSWER_SECONDS
+from playbooks.host.object_store.replicas import ANSWER_SECONDS, CLOCK_HEADER
 from playbooks.host.object_store.rings import RINGS
 from playbooks.host.object_store.settings import load_settings
 
@@ -29,7 +31,11 @@ def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable
                 node = next(node for node in ring.get_part_nodes(int(partition)) if node["region"] == replica)
                 environment["HTTP_X_CONTAINER_HOST"] = f"{node['ip']}:{node['port']}"
                 environment["HTTP_X_CONTAINER_DEVICE"] = node["device"]
-            return server(environment, start_response)
+
+            def add_clock(status: str, headers: Any, *more: Any) -> Any:
+                return start_response(status, [*headers, (CLOCK_HEADER, str(time.time()))], *more)
+
+            return server(environment, add_clock)
 
         return redirect_update
 

@@ -6,7 +6,8 @@ import json
 import time
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from statistics import median
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -27,6 +28,9 @@ EXTRA_WAIT_SECONDS = 0.5
 ANSWER_SECONDS = 10
 LISTING_LIMIT = 10_000
 MAX_IDLE_CONNECTIONS = 16
+CLOCK_HEADER = "X-Backend-Clock"
+"""The Unix time at which an object server answered, by its own clock."""
+CLOCK_TOLERANCE_SECONDS = 0.1
 _IDLE: dict[str, list[BufferedHTTPConnection]] = {}
 
 Row = dict[str, Any]
@@ -35,11 +39,15 @@ Row = dict[str, Any]
 
 @dataclass(frozen=True)
 class Answer:
-    """A replica's answer. A 404 for a deleted object carries the time of the deletion."""
+    """A replica's answer. A 404 for a deleted object carries the time of the deletion.
+
+    `clock_correction` is the seconds to add to this server's clock if most replicas contradict it.
+    """
 
     exists: bool
     headers: HeaderKeyDict
     body: bytes
+    clock_correction: float = 0
 
     @property
     def timestamp(self) -> Timestamp:
@@ -50,11 +58,24 @@ def find_newest(proxy: Any, account: str, container: str, name: str) -> Answer:
     """Return the newest state of an object. Raises Swift's 503 response unless a quorum of its replicas answers."""
     ring, path = proxy.get_object_ring(0), f"/{account}/{container}/{name}"
     partition, nodes = ring.get_nodes(account, container, name)
+    began = time.time()
     # A read quorum overlaps every write quorum. Only a write that one site accepted alone needs more answers.
     answers = _ask_all(nodes, quorum_size(len(nodes)), partition, "HEAD", path, "", waits_for_all=not _is_settled())
+    clocks = _list_clocks(answers)
+    correction = _measure_skew(median(clocks), began) if len(clocks) > 2 else 0
     if not any(answer.timestamp for answer in answers):  # its partition may be moving to a new server
         answers += _ask_all(list(ring.get_more_nodes(partition)), 0, partition, "HEAD", path, "", waits_for_all=True)
-    return max(answers, key=lambda answer: answer.timestamp)
+    return replace(max(answers, key=lambda answer: answer.timestamp), clock_correction=correction)
+
+
+def _list_clocks(answers: Iterable[Answer]) -> list[float]:
+    return [float(answer.headers[CLOCK_HEADER]) for answer in answers if CLOCK_HEADER in answer.headers]
+
+
+def _measure_skew(clock: float, began: float) -> float:
+    """Return how far a clock that was read since `began` is ahead of this server's; 0 if the delay explains it."""
+    now = time.time()
+    return 0 if began - CLOCK_TOLERANCE_SECONDS <= clock <= now + CLOCK_TOLERANCE_SECONDS else clock - now
 
 
 def list_merged(proxy: Any, account: str, container: str | None, query: Mapping[str, str]) -> list[Row]:
@@ -106,6 +127,7 @@ def _ask_all(
     nodes: list[Row], needed: int, partition: int, method: str, path: str, query: str, *, waits_for_all: bool
 ) -> list[Answer]:
     pile, answers, began = GreenAsyncPile(len(nodes) or 1), list[Answer](), time.monotonic()
+    asked_at = time.time()
     for node in nodes:
         pile.spawn(_ask, node, partition, method, path, query)
     for _ in nodes:
@@ -113,7 +135,7 @@ def _ask_all(
             answers.append(answer)
     if len(answers) < needed:
         raise HTTPServiceUnavailable(body=b"Too few replicas answered.")
-    if waits_for_all:
+    if waits_for_all or any(_measure_skew(clock, asked_at) for clock in _list_clocks(answers)):
         answers += filter(None, pile.waitall(EXTRA_WAIT_SECONDS + time.monotonic() - began))
     return answers
 

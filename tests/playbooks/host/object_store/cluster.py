@@ -17,6 +17,8 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from hashlib import md5
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
@@ -44,8 +46,13 @@ mount -t overlay overlay -o "lowerdir=$0/etc:/etc" /etc
 mount --bind "$0/etc/govcloud" /etc/govcloud; mount --bind "$0/srv" /srv; mount --bind "$0/run" /run
 exec "$@"
 """
-SERVE = """
-from playbooks.host.object_store import server, upkeep
+SKEW_CLOCK = """
+import os, time
+time.time = lambda real=time.time: real() + float(os.readlink("/run/skew"))
+"""
+SERVE = f"""{SKEW_CLOCK}
+from playbooks.host.object_store import replicas, server, upkeep
+replicas.EXTRA_WAIT_SECONDS = 10
 upkeep.MEASURE_SECONDS = float("inf")  # a measurement then shows that a change of the accounts has been applied
 listed = server.list_processes
 server.list_processes = lambda: (one for one in listed() if not one[0].endswith(("replicator", "auditor", "rsync")))
@@ -85,6 +92,7 @@ class Cluster:
         self.accounts: dict[str, Any] = {"keys": {}, "buckets": {}, "quotas": {}, "history": {}, "folders": []}
         for site in range(3):
             self._configure(site)
+            self._set_skew(site, 0)
         self._write_accounts()
 
     def _configure(self, site: int) -> None:
@@ -146,6 +154,32 @@ class Cluster:
             yield
         finally:
             self.start(*sites)
+
+    def _set_skew(self, site: int, seconds: float) -> None:
+        (draft := self.folder / f"{site}/run/skew.new").symlink_to(str(seconds))
+        draft.rename(draft.with_suffix(""))
+
+    @contextmanager
+    def skew_clock(self, site: int, seconds: float) -> Iterator[None]:
+        """Put the clock of a site's server, and of `run_script` there, ahead by some seconds."""
+        self._set_skew(site, seconds)
+        try:
+            yield
+        finally:
+            self._set_skew(site, 0)
+
+    def run_script(self, site: int, script: str, *argv: str) -> str:
+        """Run Python code as on a site's server, and return its output."""
+        command = self.build_command(site, "-c", SKEW_CLOCK + script, *argv)
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
+
+    def list_stored(self, account: str, container: str) -> list[dict[str, Any]]:
+        """Return the first site's listing of any container, also of one that S3 cannot name."""
+        path = f"/AUTH_{account}/{container}"
+        partition = md5(f"{path}test".encode(), usedforsecurity=False).digest()[0]
+        with closing(HTTPConnection(self.addresses[0], PORTS["container"], timeout=60)) as connection:
+            connection.request("GET", f"/data/{partition}{path}?format=json")
+            return list(json.load(connection.getresponse()))
 
     def add_account(self, *, is_folder: bool = False, history: int = 1 << 30, bucket: str = "data") -> str:
         name = f"app_{secrets.token_hex(4)}"

@@ -1,0 +1,38 @@
+"""Every acknowledged version on a real store is live or in the history, whatever the clocks and other writers do."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
+
+pytestmark = NEEDS_STORE
+
+
+def list_version_sizes(cluster: Cluster, name: str) -> list[int]:
+    """Return the sizes in an account's history, by name and then oldest first. A deletion has the size 0."""
+    return [row["bytes"] for row in cluster.list_stored(f"{name}+history", "versions")]
+
+
+def write_in_turns(cluster: Cluster, name: str) -> None:
+    """Change one object through two sites, of which the second has a slow clock, and read each change back."""
+    with cluster.skew_clock(1, -60):
+        for site, content in ((0, b"1"), (1, b"22"), (0, None), (1, b""), (0, b"333"), (1, None)):
+            store = cluster.open_s3(name, site)
+            store.delete("a") if content is None else store.put("a", content)
+            assert cluster.read_at_site(0, name, "a") == content
+
+
+def test_a_slow_clock_loses_no_change_without_a_history(cluster: Cluster) -> None:
+    """Such an upload looks up the current version only after Swift has discarded it."""
+    write_in_turns(cluster, cluster.add_account(history=0))
+
+
+@pytest.mark.extended
+def test_a_slow_clock_loses_no_change_during_a_site_loss(cluster: Cluster) -> None:
+    """Two clocks have no majority."""
+    names = cluster.add_account(), cluster.add_account(is_folder=True)
+    with cluster.without(2):
+        for name in names:
+            write_in_turns(cluster, name)
+            assert list_version_sizes(cluster, name) == [1, 2, 0, 0, 3, 0]
