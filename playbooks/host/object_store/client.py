@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
@@ -14,8 +15,10 @@ from swift.proxy.server import Application
 
 from playbooks.host.object_store.folders import Folders
 from playbooks.host.object_store.history import RESTORING, History
-from playbooks.host.object_store.replicas import Answer, Row, find_newest, list_merged
-from playbooks.host.object_store.settings import CONFIGURATION
+from playbooks.host.object_store.replicas import Answer, Row, find_newest, list_merged, read_clocks
+from playbooks.host.object_store.settings import CONFIGURATION, load_settings
+
+CLOCK_AGREEMENT_SECONDS = 300
 
 
 class StoreFailed(Exception):
@@ -41,6 +44,19 @@ class StoreClient:
         ring = Ring(self._proxy.swift_dir, ring_name="object")
         self._proxy.get_object_ring = lambda _policy: ring
         self._pipeline = Folders(History(self._proxy))
+        replica = load_settings().own.replica
+        self._peers = [node for node in ring.devs if node["region"] != replica]
+        self._confirmed_boot_time = 0.0 if self._peers else time.time() - time.monotonic()
+
+    def require_confirmed_clock(self) -> None:
+        """Raise StoreFailed unless a server of another replica has the same time.
+
+        While none answers, as after a DR takeover, it is enough that the clock has not jumped since one last agreed.
+        """
+        clocks = read_clocks(self._peers) or [self._confirmed_boot_time + time.monotonic()]
+        if all(abs(clock - time.time()) > CLOCK_AGREEMENT_SECONDS for clock in clocks):
+            raise StoreFailed("unavailable", "no other server confirms this server's clock")
+        self._confirmed_boot_time = time.time() - time.monotonic()
 
     def send(
         self,

@@ -7,11 +7,12 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from statistics import median
 from typing import Any
 from urllib.parse import quote, urlencode
 
-from eventlet import Timeout
+from eventlet import GreenPool, Timeout
 from eventlet.green.http.client import HTTPException
 from swift.common.bufferedhttp import BufferedHTTPConnection
 from swift.common.header_key_dict import HeaderKeyDict
@@ -66,6 +67,12 @@ def find_newest(proxy: Any, account: str, container: str, name: str) -> Answer:
     if not any(answer.timestamp for answer in answers):  # its partition may be moving to a new server
         answers += _ask_all(list(ring.get_more_nodes(partition)), 0, partition, "HEAD", path, "", waits_for_all=True)
     return replace(max(answers, key=lambda answer: answer.timestamp), clock_correction=correction)
+
+
+def read_clocks(nodes: list[Row]) -> list[float]:
+    """Return the Unix times of the object servers that answer."""
+    ask = partial(_ask, partition=0, method="HEAD", path="/no/such/object", query="")
+    return _list_clocks(filter(None, GreenPool().imap(ask, nodes)))
 
 
 def _list_clocks(answers: Iterable[Answer]) -> list[float]:

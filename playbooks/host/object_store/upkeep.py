@@ -74,16 +74,17 @@ def _record_fullest_history(site: StoreClient, names: Mapping[str, Any]) -> None
 
 def keep_expiring_history() -> None:
     """Expire history about once an hour. Every server does so, at a different time, so that any one may be down."""
+    store = StoreClient()
     while True:
         time.sleep(EXPIRE_SECONDS * random.uniform(0.5, 1.5))  # noqa: S311 - not a secret
-        store = StoreClient()
         for name, history in read_accounts()["history"].items():
             with suppress(StoreFailed):
                 expire_history(store, name, time.time() - history["days"] * 86400)
 
 
 def expire_history(store: StoreClient, name: str, until: float) -> None:
-    """Delete the versions that were replaced before a Unix time. Raises StoreFailed."""
+    """Delete the versions that were replaced before a Unix time. Raises StoreFailed, also for a doubtful clock."""
+    store.require_confirmed_clock()
     path, is_recorded = locate_history(name), False
     for row in store.list_rows(*path.split("/")):
         if read_row_time(row) < until:

@@ -7,6 +7,17 @@ import pytest
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
 
 pytestmark = NEEDS_STORE
+EXPIRE = """
+import contextlib, sys
+from playbooks.host.object_store import client, upkeep
+store, read_clock, read_peers = client.StoreClient(), time.time, client.read_clocks
+for days_ahead, has_peers in ((0, False), (30, True), (0, True), (30, False), (0, False)):
+    time.time = lambda: read_clock() + days_ahead * 86400
+    client.read_clocks = lambda nodes: read_peers(nodes if has_peers else [])
+    with contextlib.suppress(client.StoreFailed):
+        upkeep.expire_history(store, sys.argv[1], time.time() - 14 * 86400)
+        print(days_ahead, has_peers)
+"""
 
 
 def list_version_sizes(cluster: Cluster, name: str) -> list[int]:
@@ -36,3 +47,13 @@ def test_a_slow_clock_loses_no_change_during_a_site_loss(cluster: Cluster) -> No
         for name in names:
             write_in_turns(cluster, name)
             assert list_version_sizes(cluster, name) == [1, 2, 0, 0, 3, 0]
+
+
+def test_only_a_confirmed_clock_expires_history(cluster: Cluster) -> None:
+    """A server that has lost its peers relies on their last confirmation."""
+    store = cluster.open_s3(name := cluster.add_account())
+    store.put("a", b"1")
+    store.put("a", b"22")
+
+    assert cluster.run_script(1, EXPIRE, name).splitlines() == ["0 True", "0 False"]
+    assert list_version_sizes(cluster, name) == [1]
