@@ -14,7 +14,7 @@ from swift.common.utils import FileLikeIter, drain_and_close, readconf
 from swift.proxy.server import Application
 
 from playbooks.host.object_store.folders import Folders
-from playbooks.host.object_store.history import RESTORING, History
+from playbooks.host.object_store.history import RESTORING, UNUSED, History
 from playbooks.host.object_store.replicas import Answer, Row, find_newest, list_merged, read_clocks
 from playbooks.host.object_store.settings import CONFIGURATION, load_settings
 
@@ -67,10 +67,11 @@ class StoreClient:
         *,
         allowed: tuple[int, ...] = (),
         has_limits: bool = False,
+        is_unused: bool = False,
     ) -> Response:
         """Return the response to a request; `body` yields its bytes. Raises StoreFailed for an error not `allowed`."""
         # The content type of a multipart object has a parameter that Swift accepts only from itself.
-        environment = {RESTORING: not has_limits, "swift.content_type_overridden": True}
+        environment = {RESTORING: not has_limits, UNUSED: is_unused, "swift.content_type_overridden": True}
         request = Request.blank(quote(f"/v1/{path}"), environment, headers, method=method)
         if body is not None:
             request.environ["wsgi.input"] = FileLikeIter(body)

@@ -11,14 +11,18 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 from urllib.parse import quote
 
+import eventlet
 from swift.common.constraints import check_utf8
 from swift.common.middleware.versioned_writes.legacy import DELETE_MARKER_CONTENT_TYPE
 from swift.common.swob import (
+    HTTPAccepted,
     HTTPBadRequest,
+    HTTPException,
     HTTPForbidden,
     HTTPPreconditionFailed,
     HTTPServiceUnavailable,
@@ -33,7 +37,7 @@ from swift.proxy.controllers.base import get_container_info
 
 from playbooks.host.folder_protocol import PLACEHOLDER_KEY, WRITER_HEADER
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
-from playbooks.host.object_store.replicas import Answer, find_newest
+from playbooks.host.object_store.replicas import Answer, find_newest, list_merged
 
 VERSIONS = "versions"
 SINCE_HEADER, EXPIRED_HEADER = "X-Container-Meta-Since", "X-Container-Meta-Expired"
@@ -44,6 +48,8 @@ NAME_LIMIT = 1024
 """S3's limit for an object's name. Swift's own is set higher, because the name of a version is longer."""
 RESTORING = "govcloud.restoring"
 """The key of the WSGI environment that exempts a restore from these limits. Clients cannot set it."""
+UNUSED = "govcloud.unused"
+"""The key of the WSGI environment that deletes an object without a copy, because no restore can need it."""
 NEWEST = "govcloud.newest"
 """The key of the WSGI environment in which an earlier filter leaves the newest state of the request's object."""
 PARTS_SUFFIX = "+segments"
@@ -54,6 +60,8 @@ DELETION = {"Content-Type": DELETE_MARKER_CONTENT_TYPE, "Content-Length": "0"}
 DISCARDED = {202, 409}
 """Swift's statuses for an upload and a deletion that it discarded, because a replica has a later timestamp."""
 WRITE_ATTEMPTS = 5
+PARTS_WAIT_SECONDS = 15
+"""How long a change waits for the removal of the replaced parts. The removal then continues in the background."""
 
 
 def get_history_account(account: str) -> str:
@@ -78,6 +86,11 @@ def build_version_headers(headers: Mapping[str, str], replaced_at: str) -> dict[
     if size := kept.get(MULTIPART_SIZE):
         kept["Content-Type"] = f"{kept['Content-Type'].partition(';swift_bytes=')[0]};swift_bytes={size}"
     return kept | {"X-Timestamp": replaced_at}
+
+
+def get_upload_id(state: Answer) -> str | None:
+    """Return the upload whose parts an object consists of. A copy inherits the ID, but has its own content."""
+    return state.headers.get("X-Object-Sysmeta-S3Api-Upload-Id") if MULTIPART_SIZE in state.headers else None
 
 
 def is_placeholder(headers: Mapping[str, str]) -> bool:
@@ -109,7 +122,11 @@ class History:
 
     @wsgify  # type: ignore[untyped-decorator]  # Swift has no type annotations
     def __call__(self, request: Request) -> Any:
-        _, _, name = split_request_path(request)
+        account, _, name = split_request_path(request)
+        if request.method == "UPDATE" and account == ".expiring_objects":
+            # Swift queues a deleted object's parts here, but `_remove_parts` does that work. Without the queue, Swift
+            # would delete the parts first and ignore refusals, so a full history would leave half an object.
+            return HTTPAccepted()
         is_restoring, newest = request.environ.get(RESTORING), request.environ.pop(NEWEST, None)
         if not name or request.method not in {"PUT", "DELETE"}:
             return self.app
@@ -122,8 +139,8 @@ class History:
     def _write(self, request: Request, newest: Answer | None) -> Response:
         """Apply a change, and repeat it if Swift discards it, which happens before the body is read."""
         account, container, name = split_request_path(request)
-        limit = read_history_limit(account)
-        needs_lookup = limit or request.method == "DELETE"
+        limit = 0 if request.environ.get(UNUSED) else read_history_limit(account)
+        needs_lookup = limit or request.method == "DELETE" or MULTIPART_SIZE in request.headers
         request.environ.setdefault("swift.infocache", {})
         # A mount must send its write again, so that it is checked against the other host's change.
         for attempt in range(1 if newest and WRITER_HEADER in request.headers else WRITE_ATTEMPTS):
@@ -134,9 +151,22 @@ class History:
                 self._prepare_change(change, newest, limit)
             response = change.get_response(self.app)
             if response.status_int not in DISCARDED:
+                upload = newest and get_upload_id(newest)
+                if upload and response.is_success and not request.environ.get(RESTORING):
+                    with eventlet.Timeout(PARTS_WAIT_SECONDS, exception=False):
+                        eventlet.spawn(self._remove_parts, account, container, name, upload).wait()
                 return response
             drain_and_close(response)
         return HTTPServiceUnavailable(body=b"Other requests are changing the object.")
+
+    def _remove_parts(self, account: str, bucket: str, name: str, upload: str) -> None:
+        """Move the parts of a replaced object to the history. `collect_parts` finds those that a failure leaves."""
+        with suppress(HTTPException):
+            for row in list_merged(self.app, account, bucket + PARTS_SUFFIX, {"prefix": f"{name}/{upload}/"}):
+                if get_upload_id(find_newest(self.app, account, bucket, name)) == upload:
+                    return  # the upload was completed twice, or restored
+                path = quote(f"/v1/{account}/{bucket}{PARTS_SUFFIX}/{row['name']}")
+                drain_and_close(Request.blank(path, {RESTORING: True}, method="DELETE").get_response(self))
 
     def _prepare_change(self, request: Request, newest: Answer, limit: int) -> None:
         """Copy the current version to the history, and give the request its timestamp."""
@@ -150,8 +180,9 @@ class History:
             # Swift refuses to complete an upload that began in the future of its own clock.
             newest = replace(newest, clock_correction=min(0, newest.clock_correction))
         if is_kept := limit and newest.exists and not is_placeholder(newest.headers):
-            if not request.environ.get(RESTORING):
-                self._require_space(request, get_history_account(account), newest, limit)
+            if not request.environ.get(RESTORING) and not _is_upload_marker(container, name):
+                size = int(newest.headers["Content-Length"]) + int(newest.headers.get(MULTIPART_SIZE, 0))
+                self._require_space(request, get_history_account(account), size, limit)
             self._copy_current(request, path, _choose_timestamp(newest))
         stamp = request.headers["X-Timestamp"] = _choose_timestamp(newest)
         if is_kept and request.method == "DELETE":
@@ -174,12 +205,12 @@ class History:
         if not response.is_success:  # here 202 means that another request has copied the same version
             raise HTTPServiceUnavailable(body=b"The history cannot be written.")
 
-    def _require_space(self, request: Request, history: str, current: Answer, limit: int) -> None:
+    def _require_space(self, request: Request, history: str, size: int, limit: int) -> None:
         """Refuse a change if history is full. Expiring versions early would let an intruder remove them by writing."""
         info = get_container_info(request.environ | {"PATH_INFO": f"/v1/{history}/{VERSIONS}"}, self.app)
         if info["bytes"] is None:
             raise HTTPServiceUnavailable(body=b"The history cannot be reached.")
-        if info["bytes"] + int(current.headers["Content-Length"]) > limit:
+        if info["bytes"] + size > limit:
             raise HTTPForbidden(body=b"The history is full.")
 
 

@@ -61,7 +61,7 @@ def find_newest(proxy: Any, account: str, container: str, name: str) -> Answer:
     partition, nodes = ring.get_nodes(account, container, name)
     began = time.time()
     # A read quorum overlaps every write quorum. Only a write that one site accepted alone needs more answers.
-    answers = _ask_all(nodes, quorum_size(len(nodes)), partition, "HEAD", path, "", waits_for_all=not _is_settled())
+    answers = _ask_all(nodes, quorum_size(len(nodes)), partition, "HEAD", path, "", waits_for_all=not is_settled())
     clocks = _list_clocks(answers)
     correction = _measure_skew(median(clocks), began) if len(clocks) > 2 else 0
     if not any(answer.timestamp for answer in answers):  # its partition may be moving to a new server
@@ -123,7 +123,7 @@ def merge_pages(pages: Iterable[list[Row]], limit: int) -> list[Row]:
     return [newest[name] for name in sorted(newest)[:limit]]
 
 
-def _is_settled() -> bool:
+def is_settled() -> bool:
     try:
         return 0 <= time.time() - SETTLED.stat().st_mtime < SETTLED_SECONDS
     except FileNotFoundError:

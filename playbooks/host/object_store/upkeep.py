@@ -11,6 +11,7 @@ from typing import Any
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
 from playbooks.host.object_store.client import StoreClient, StoreFailed, read_row_time
 from playbooks.host.object_store.history import EXPIRED_HEADER, NEVER, SINCE_HEADER, VERSIONS, get_history_account
+from playbooks.host.object_store.parts import GRACE_SECONDS, collect_parts
 from playbooks.host.object_store.rings import RINGS
 
 QUOTA_HEADER = "X-Account-Sysmeta-Quota-Bytes"
@@ -73,13 +74,16 @@ def _record_fullest_history(site: StoreClient, names: Mapping[str, Any]) -> None
 
 
 def keep_expiring_history() -> None:
-    """Expire history about once an hour. Every server does so, at a different time, so that any one may be down."""
+    """Expire history and unused parts about hourly. Every server does so at its own time, so any one may be down."""
     store = StoreClient()
     while True:
         time.sleep(EXPIRE_SECONDS * random.uniform(0.5, 1.5))  # noqa: S311 - not a secret
         for name, history in read_accounts()["history"].items():
             with suppress(StoreFailed):
                 expire_history(store, name, time.time() - history["days"] * 86400)
+        for name in read_accounts()["keys"]:
+            with suppress(StoreFailed):
+                collect_parts(store, ACCOUNT_PREFIX + name, time.time() - GRACE_SECONDS)
 
 
 def expire_history(store: StoreClient, name: str, until: float) -> None:

@@ -3,10 +3,28 @@
 from __future__ import annotations
 
 import pytest
+from obstore.exceptions import BaseError, PermissionDeniedError
 
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
 
 pytestmark = NEEDS_STORE
+PART = 5 << 20
+# A restore's deletion leaves the parts behind, as every deletion did in release 1.0.
+COLLECT = """
+import sys
+from playbooks.host.object_store import client, parts, replicas
+store, account = client.StoreClient(), f"AUTH_{sys.argv[1]}"
+store.send("DELETE", f"{account}/data/archived")
+store.send("PUT", f"{account}/data+segments/expired/id/1", {"Content-Length": 2}, [b"22"])
+for name in ("unfinished/id", "unfinished/id/1"):
+    store.send("PUT", f"{account}/data+segments/{name}", {"Content-Length": 0}, [])
+replicas.SETTLED_SECONDS = 3600
+for age in (0, parts.GRACE_SECONDS, 0):
+    parts.collect_parts(store, account, time.time() - age)
+    print(*(row["name"].split("/")[0] for row in store.list_rows(account, "data+segments")))
+    replicas.SETTLED.touch()
+replicas.SETTLED.unlink()
+"""
 EXPIRE = """
 import contextlib, sys
 from playbooks.host.object_store import client, upkeep
@@ -57,3 +75,40 @@ def test_only_a_confirmed_clock_expires_history(cluster: Cluster) -> None:
 
     assert cluster.run_script(1, EXPIRE, name).splitlines() == ["0 True", "0 False"]
     assert list_version_sizes(cluster, name) == [1]
+
+
+@pytest.mark.parametrize("history", [0, 1 << 30])
+def test_the_parts_of_a_replaced_object_are_freed(cluster: Cluster, history: int) -> None:
+    """A copy of the object needs none of them."""
+    store = cluster.open_s3(name := cluster.add_account(history=history))
+    for content in (b"1", b"22"):
+        store.put("案卷/a +%", content, use_multipart=True)
+    assert [row["bytes"] for row in cluster.list_stored(name, "data+segments")] == [2]
+
+    store.rename("案卷/a +%", "copy")
+
+    assert (cluster.list_stored(name, "data+segments"), cluster.read_at_site(0, name, "copy")) == ([], b"22")
+
+
+def test_a_full_history_leaves_a_multipart_object_whole(cluster: Cluster) -> None:
+    """There is room for one of its two parts."""
+    store, content = cluster.open_s3(name := cluster.add_account(history=PART - 1)), b"1" * (PART + 1)
+    store.put("a", content, chunk_size=PART)
+
+    with pytest.raises(PermissionDeniedError):
+        store.put("a", b"new")
+    with pytest.raises(BaseError, match="AccessDenied"):
+        store.delete("a")
+
+    assert cluster.read_at_site(0, name, "a") == content
+
+
+def test_only_parts_that_nothing_needs_are_collected(cluster: Cluster) -> None:
+    """Nothing goes while the servers are out of sync or the parts are young. A full history is no obstacle."""
+    store = cluster.open_s3(name := cluster.add_account(history=1))
+    for path in ("archived", "live"):
+        store.put(path, b"1", use_multipart=True)
+    before = "archived expired live unfinished unfinished"
+
+    assert cluster.run_script(0, COLLECT, name).splitlines() == [before, before, before.replace("expired ", "")]
+    assert 2 not in list_version_sizes(cluster, name)
