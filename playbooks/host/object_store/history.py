@@ -128,6 +128,8 @@ class History:
             # would delete the parts first and ignore refusals, so a full history would leave half an object.
             return HTTPAccepted()
         is_restoring, newest = request.environ.get(RESTORING), request.environ.pop(NEWEST, None)
+        if request.method in {"PUT", "POST"} and {"X-Delete-At", "X-Delete-After"} & set(request.headers):
+            return HTTPBadRequest(body=b"Objects cannot expire, because they would not enter the history.")
         if not name or request.method not in {"PUT", "DELETE"}:
             return self.app
         if request.method == "PUT" and len(name.encode(errors="surrogateescape")) > NAME_LIMIT and not is_restoring:

@@ -6,6 +6,7 @@ import pytest
 from obstore.exceptions import BaseError, PermissionDeniedError
 
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
+from tests.playbooks.host.object_store.test_restore import send
 
 pytestmark = NEEDS_STORE
 PART = 5 << 20
@@ -112,3 +113,10 @@ def test_only_parts_that_nothing_needs_are_collected(cluster: Cluster) -> None:
 
     assert cluster.run_script(0, COLLECT, name).splitlines() == [before, before, before.replace("expired ", "")]
     assert 2 not in list_version_sizes(cluster, name)
+
+
+def test_an_upload_cannot_ask_to_expire(cluster: Cluster) -> None:
+    """Swift would hide the object at that time, without a trace in the history."""
+    name, cases = cluster.add_account(), ({"x_delete_after": "600"}, {"x_delete_at": "9999999990"}, {})
+
+    assert [send(cluster, name, "PUT", "/data/a", **headers) for headers in cases] == [400, 400, 200]
