@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
@@ -38,6 +39,7 @@ from swift.proxy.controllers.base import get_container_info
 from playbooks.host.folder_protocol import PLACEHOLDER_KEY, WRITER_HEADER
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
 from playbooks.host.object_store.replicas import Answer, find_newest, list_merged
+from playbooks.host.object_store.rings import RINGS
 
 VERSIONS = "versions"
 SINCE_HEADER, EXPIRED_HEADER = "X-Container-Meta-Since", "X-Container-Meta-Expired"
@@ -72,6 +74,11 @@ def get_history_account(account: str) -> str:
 def read_history_limit(account: str) -> int:
     """Return the bytes that the history of a Swift account may have; 0 if it keeps none."""
     return int(read_accounts()["history"].get(account.removeprefix(ACCOUNT_PREFIX), {}).get("bytes", 0))
+
+
+def get_overflow_mark(account: str) -> Path:
+    """Return the file that exists while an account's history is so far over its limit that new files are refused."""
+    return RINGS / f"overflow-{account}"
 
 
 def locate_version(path: str, since: str) -> str:
@@ -186,6 +193,8 @@ class History:
                 size = int(newest.headers["Content-Length"]) + int(newest.headers.get(MULTIPART_SIZE, 0))
                 self._require_space(request, get_history_account(account), size, limit)
             self._copy_current(request, path, _choose_timestamp(newest))
+        elif limit and not request.environ.get(RESTORING) and get_overflow_mark(account).exists():
+            raise HTTPForbidden(body=b"The history is full.")
         stamp = request.headers["X-Timestamp"] = _choose_timestamp(newest)
         if is_kept and request.method == "DELETE":
             self._add_version(request, locate_version(path, stamp), build_version_headers(DELETION, stamp), [])

@@ -25,6 +25,7 @@ from playbooks.host.object_store.listings import forbid_stale_listings
 from playbooks.host.object_store.replicator import Replicator
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
 from playbooks.host.object_store.settings import CONFIGURATION, load_settings
+from playbooks.host.object_store.superseded import keep_saving_superseded, link_superseded_files
 from playbooks.host.object_store.upkeep import keep_accounts, keep_expiring_history
 
 DAEMONS = {
@@ -48,6 +49,7 @@ def list_processes() -> Iterator[tuple[str, Callable[[], object]]]:
     yield "rsync", partial(os.execv, "/usr/bin/rsync", RSYNC)
     yield "accounts", keep_accounts
     yield "history", keep_expiring_history
+    yield "superseded", keep_saving_superseded
 
 
 def start(run: Callable[[], object]) -> int:
@@ -75,6 +77,7 @@ def main() -> None:
     write_rings(settings)
     forbid_handoff_writes()
     forbid_stale_listings()
+    link_superseded_files()
     shorten_ring_reload()
     monkey_patch()
     gc.freeze()

@@ -10,7 +10,14 @@ from typing import Any
 
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
 from playbooks.host.object_store.client import StoreClient, StoreFailed, read_row_time
-from playbooks.host.object_store.history import EXPIRED_HEADER, NEVER, SINCE_HEADER, VERSIONS, get_history_account
+from playbooks.host.object_store.history import (
+    EXPIRED_HEADER,
+    NEVER,
+    SINCE_HEADER,
+    VERSIONS,
+    get_history_account,
+    get_overflow_mark,
+)
 from playbooks.host.object_store.parts import GRACE_SECONDS, collect_parts
 from playbooks.host.object_store.rings import RINGS
 
@@ -36,7 +43,7 @@ def keep_accounts() -> None:
                 applied, measure_at = accounts, 0.0
             if time.monotonic() >= measure_at:
                 measure_at = time.monotonic() + MEASURE_SECONDS
-                _record_fullest_history(site, accounts["history"])
+                _measure_histories(site, accounts["history"])
         time.sleep(CHECK_SECONDS)
 
 
@@ -66,8 +73,15 @@ def read_history_state(store: StoreClient, name: str) -> dict[str, Any]:
     return {"bytes": int(headers["X-Container-Bytes-Used"]), "limit": limit, "earliest": earliest}
 
 
-def _record_fullest_history(site: StoreClient, names: Mapping[str, Any]) -> None:
+def _measure_histories(site: StoreClient, names: Mapping[str, Any]) -> None:
     states = [read_history_state(site, name) for name in names]
+    for name, state in zip(names, states, strict=True):
+        # Overlapping uploads of a new name enter even a full history, and could fill the store despite the quota.
+        quota, mark = read_accounts()["quotas"].get(name), get_overflow_mark(ACCOUNT_PREFIX + name)
+        if quota and state["bytes"] > 2 * (state["limit"] + quota):
+            mark.touch()
+        else:
+            mark.unlink(missing_ok=True)
     draft = HISTORY_STATE.with_suffix(".new")
     draft.write_text(str(max((100 * one["bytes"] // one["limit"] for one in states if one["limit"]), default=0)))
     draft.rename(HISTORY_STATE)

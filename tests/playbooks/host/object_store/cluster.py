@@ -17,13 +17,16 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from datetime import timedelta
 from hashlib import md5
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 from jinja2 import Environment, StrictUndefined
+from obstore import sign
 from obstore.store import S3Store
 
 from playbooks.controller.host_package import ROOT
@@ -172,6 +175,22 @@ class Cluster:
         """Run Python code as on a site's server, and return its output."""
         command = self.build_command(site, "-c", SKEW_CLOCK + script, *argv)
         return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
+
+    def wait_for_history(self) -> None:
+        """Wait until the servers have saved the versions that overlapping changes replaced."""
+        wait_for(lambda: not any(self.folder.glob("?/srv/node/data/superseded/*")))
+
+    @contextmanager
+    def upload_slowly(self, name: str, site: int, path: str, content: bytes) -> Iterator[None]:
+        """Begin an upload that the replicas accept before the block, and send its content after the block."""
+        url = urlsplit(sign(self.open_s3(name, site), "PUT", path, timedelta(hours=1)))
+        head = f"PUT {url.path}?{url.query} HTTP/1.1\r\nHost: {url.netloc}\r\nContent-Length: {len(content)}\r\n"
+        with socket.create_connection((url.hostname, url.port), 60) as link, link.makefile("rb") as answers:
+            link.sendall(f"{head}Expect: 100-continue\r\n\r\n".encode())
+            assert (answers.readline().split()[1], answers.readline()) == (b"100", b"\r\n")
+            yield
+            link.sendall(content)
+            assert answers.readline().split()[1] == b"200"
 
     def list_stored(self, account: str, container: str) -> list[dict[str, Any]]:
         """Return the first site's listing of any container, also of one that S3 cannot name."""

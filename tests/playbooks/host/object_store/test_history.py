@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import time
+from contextlib import ExitStack
+
 import pytest
 from obstore.exceptions import BaseError, PermissionDeniedError
 
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
-from tests.playbooks.host.object_store.test_restore import send
+from tests.playbooks.host.object_store.test_restore import read_all, restore, send
 
 pytestmark = NEEDS_STORE
 PART = 5 << 20
@@ -25,6 +28,11 @@ for age in (0, parts.GRACE_SECONDS, 0):
     print(*(row["name"].split("/")[0] for row in store.list_rows(account, "data+segments")))
     replicas.SETTLED.touch()
 replicas.SETTLED.unlink()
+"""
+REPLICATE = """
+from playbooks.host.object_store import server
+from swift.obj.replicator import ObjectReplicator
+server.run_daemon(ObjectReplicator, "/etc/swift/object.conf", "object-replicator", once=True)
 """
 EXPIRE = """
 import contextlib, sys
@@ -120,3 +128,40 @@ def test_an_upload_cannot_ask_to_expire(cluster: Cluster) -> None:
     name, cases = cluster.add_account(), ({"x_delete_after": "600"}, {"x_delete_at": "9999999990"}, {})
 
     assert [send(cluster, name, "PUT", "/data/a", **headers) for headers in cases] == [400, 400, 200]
+
+
+def test_overlapping_uploads_are_kept_but_cannot_fill_the_store(cluster: Cluster) -> None:
+    """The history is full from the start, so only new names are accepted."""
+    name = cluster.add_account(history=1)
+    with ExitStack() as uploads:
+        for site in (0, 1, 2, 0):
+            uploads.enter_context(cluster.upload_slowly(name, site, "a", b"1" * 90))
+    cluster.wait_for_history()
+
+    assert list_version_sizes(cluster, name) == [90, 90, 90]
+    cluster.accounts["quotas"][name] = 100
+    cluster.set_history(name, 1)
+    assert send(cluster, name, "PUT", "/data/new") == 403
+
+
+@pytest.mark.extended
+def test_versions_that_a_lone_site_missed_enter_the_history_when_it_rejoins(cluster: Cluster) -> None:
+    """The site proxy has the rings of a DR takeover."""
+    store = cluster.open_s3(name := cluster.add_account())
+    store.put("changed", b"1")
+    with cluster.without(2):
+        store.put("changed", b"2")
+        store.put("deleted", b"2", use_multipart=True)
+    before = time.time()
+    with cluster.without(0, 1):
+        alone = cluster.open_s3(name, 2, server="site-proxy")
+        alone.put("changed", b"3")
+        alone.delete("deleted")
+    after = time.time()
+
+    cluster.run_script(2, REPLICATE)
+    cluster.wait_for_history()
+
+    for at, files in ((before, {"changed": b"2", "deleted": b"2"}), (after, {"changed": b"3"})):
+        restore(cluster, name, at)
+        assert read_all(store) == files
