@@ -34,6 +34,7 @@ from swift.common.swob import (
 )
 from swift.common.utils import FileLikeIter, Timestamp, closing_if_possible, drain_and_close
 from swift.common.wsgi import make_pre_authed_request
+from swift.obj.server import ObjectController
 from swift.proxy.controllers.base import get_container_info
 
 from playbooks.host.folder_protocol import PLACEHOLDER_KEY, WRITER_HEADER
@@ -181,7 +182,8 @@ class History:
         """Copy the current version to the history, and give the request its timestamp."""
         account, container, name = split_request_path(request)
         path = f"{account}/{container}/{name}"
-        if newest.exists and request.method == "PUT" and request.headers.get("If-None-Match") == "*":
+        is_exclusive = request.method == "PUT" and request.headers.get("If-None-Match") == "*"
+        if newest.exists and is_exclusive:
             raise HTTPPreconditionFailed(request=request)
         if newest.timestamp and not newest.exists:  # a replica that missed the deletion must not refuse the name
             request.headers.pop("If-None-Match", None)
@@ -198,6 +200,11 @@ class History:
         stamp = request.headers["X-Timestamp"] = _choose_timestamp(newest)
         if is_kept and request.method == "DELETE":
             self._add_version(request, locate_version(path, stamp), build_version_headers(DELETION, stamp), [])
+        # An upload that must not replace anything keeps its start, so that it loses to one that it overlaps.
+        if limit and request.method == "PUT" and request.content_length != 0 and not is_exclusive:
+            request.environ["swift.callback.update_footers"] = lambda footers: footers.update(
+                {"X-Timestamp": max(stamp, _choose_timestamp(newest))}
+            )
 
     def _copy_current(self, request: Request, path: str, replaced_at: str) -> None:
         reading = make_pre_authed_request(request.environ, "GET", quote(f"/v1/{path}"), headers={"X-Newest": "true"})
@@ -233,6 +240,20 @@ def _choose_timestamp(newest: Answer) -> str:
 
 def _is_upload_marker(container: str, name: str) -> bool:
     return container.endswith(PARTS_SUFFIX) and not name.rpartition("/")[2].isdigit()
+
+
+def accept_final_timestamps() -> None:
+    """Patch Swift's object server to take an upload's timestamp from the footer that follows its content.
+
+    With the time of its start, a restore would return a version for moments at which nobody could read it yet.
+    """
+    apply_footers = ObjectController._apply_extra_metadata  # noqa: SLF001 - Swift has no hook for this
+
+    def apply_timestamp(server: Any, request: Request, metadata: dict[str, str], footers: Mapping[str, str]) -> None:
+        apply_footers(server, request, metadata, footers)
+        metadata["X-Timestamp"] = footers.get("X-Timestamp", metadata["X-Timestamp"])
+
+    ObjectController._apply_extra_metadata = apply_timestamp  # noqa: SLF001 - as above
 
 
 def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable[[Any], History]:

@@ -21,6 +21,7 @@ from swift.container.updater import ContainerUpdater
 from swift.obj.auditor import ObjectAuditor
 from swift.obj.updater import ObjectUpdater
 
+from playbooks.host.object_store.history import accept_final_timestamps
 from playbooks.host.object_store.listings import forbid_stale_listings
 from playbooks.host.object_store.replicator import Replicator
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
@@ -77,6 +78,7 @@ def main() -> None:
     write_rings(settings)
     forbid_handoff_writes()
     forbid_stale_listings()
+    accept_final_timestamps()
     link_superseded_files()
     shorten_ring_reload()
     monkey_patch()
