@@ -9,10 +9,10 @@ import pytest
 from obstore.exceptions import BaseError, PermissionDeniedError
 
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
+from tests.playbooks.host.object_store.file_model import PART, FileModel
 from tests.playbooks.host.object_store.test_restore import read_all, restore, send
 
 pytestmark = NEEDS_STORE
-PART = 5 << 20
 # A restore's deletion leaves the parts behind, as every deletion did in release 1.0.
 COLLECT = """
 import sys
@@ -165,3 +165,21 @@ def test_versions_that_a_lone_site_missed_enter_the_history_when_it_rejoins(clus
     for at, files in ((before, {"changed": b"2", "deleted": b"2"}), (after, {"changed": b"3"})):
         restore(cluster, name, at)
         assert read_all(store) == files
+
+
+@pytest.mark.parametrize(
+    ("seed", "rounds", "restores"),
+    [(0, 1, 1), *(pytest.param(seed, 2, 6, marks=pytest.mark.extended) for seed in range(1, 6))],
+)
+def test_random_changes_can_be_restored_to_any_moment(cluster: Cluster, seed: int, rounds: int, restores: int) -> None:
+    """They include wrong clocks, overlapping uploads and multipart objects. Odd seeds use a folder's account."""
+    name = cluster.add_account(is_folder=bool(seed % 2))
+    model = FileModel(cluster, name, seed)
+    for _ in range(rounds):
+        model.run_round()
+    cluster.wait_for_history()
+
+    for number, (at, files) in model.random.sample(list(enumerate(model.moments, 1)), restores):
+        restore(cluster, name, at, site=model.random.randrange(3))
+        is_restored = read_all(cluster.open_s3(name)) == files
+        assert is_restored, f"the files differ from those after change {number}"
