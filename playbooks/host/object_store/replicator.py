@@ -14,6 +14,7 @@ from eventlet import wsgi
 from eventlet.green.http import client
 from swift.obj.replicator import ObjectReplicator
 
+from playbooks.host.object_store.auditor import read_audit_time
 from playbooks.host.object_store.replicas import SETTLED
 from playbooks.host.object_store.rings import write_rings_of
 from playbooks.host.object_store.schedule import Peers, Schedule
@@ -106,10 +107,12 @@ class Replicator(ObjectReplicator):
             "alone": self.settings.alone or self.takeover,
             "takeover": self.takeover,
             "writable": is_volume_writable(),
+            "audited_at": read_audit_time(),
             "history_percent": int(HISTORY_STATE.read_text()) if HISTORY_STATE.exists() else 0,
         }
         if request.get("QUERY_STRING") == "format=prometheus":
             values = {name: state[name] for name in ("in_sync", "free_bytes", "alone", "takeover", "history_percent")}
+            values["audit_timestamp_seconds"] = state["audited_at"]
             values["unreachable_servers"] = list(self.peers.values()).count(None)
             respond("200 OK", [("Content-Type", "text/plain; version=0.0.4")])
             return [f"govcloud_objects_{name} {int(value)}\n".encode() for name, value in values.items()]

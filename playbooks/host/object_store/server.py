@@ -18,9 +18,9 @@ from swift.common.wsgi import run_wsgi
 from swift.container.auditor import ContainerAuditor
 from swift.container.replicator import ContainerReplicator
 from swift.container.updater import ContainerUpdater
-from swift.obj.auditor import ObjectAuditor
 from swift.obj.updater import ObjectUpdater
 
+from playbooks.host.object_store.auditor import Auditor
 from playbooks.host.object_store.history import accept_final_timestamps
 from playbooks.host.object_store.listings import forbid_stale_listings
 from playbooks.host.object_store.replicator import Replicator
@@ -32,7 +32,7 @@ from playbooks.host.object_store.upkeep import keep_accounts, keep_expiring_hist
 DAEMONS = {
     "account": {"replicator": AccountReplicator, "auditor": AccountAuditor},
     "container": {"replicator": ContainerReplicator, "auditor": ContainerAuditor, "updater": ContainerUpdater},
-    "object": {"replicator": Replicator, "auditor": ObjectAuditor, "updater": ObjectUpdater},
+    "object": {"replicator": Replicator, "auditor": Auditor, "updater": ObjectUpdater},
     "proxy": {},
     "site-proxy": {},
 }
