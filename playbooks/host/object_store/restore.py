@@ -133,7 +133,7 @@ class FileRestore:
         path = f"{self._account}/{TEST_BUCKET}/{name}"
         self._create_bucket(TEST_BUCKET)
         self._store.send("PUT", path, {"Content-Length": len(content)}, [content])
-        at = time.time()
+        at = float(self._store.find_newest(path).timestamp)  # the store corrects a wrong clock of this server
         try:
             self._store.send("PUT", path, {"Content-Length": 1}, [b"-"], has_limits=True)
             self._store.send("DELETE", path, has_limits=True)

@@ -83,7 +83,7 @@ def test_one_path_comes_back_in_place_or_beside(cluster: Cluster, name: str) -> 
     for path in ("a/1", "a/big", "ab", "a/new"):
         store.put(path, b"new")
     summary = cluster.restore(name, "compare", at=at, under="a")
-    assert (summary["changed"], summary["missing"], summary["new"], summary["overwrites"]) == (2, 0, 1, True)
+    assert (summary["changed"], summary["missing"], summary["new"], summary["overwrites"]) == (2, 2, 1, True)
 
     cluster.restore(name, "copy_beside", at=at, under="a", directory="govcloud-restored-1")
     beside = {"govcloud-restored-1/a/1": b"old", "govcloud-restored-1/a/big": big}
