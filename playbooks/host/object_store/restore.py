@@ -25,6 +25,7 @@ from swift.common.utils import Timestamp, close_if_possible, monkey_patch
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX
 from playbooks.host.object_store.client import StoreClient, StoreFailed
 from playbooks.host.object_store.folders import VERSION, WRITER
+from playbooks.host.object_store.history import MULTIPART_SIZE, PARTS_SUFFIX, get_upload_id
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload
 from playbooks.host.object_store.settings import load_settings
 from playbooks.host.object_store.snapshot import EXAMPLES, TEST_BUCKET, File, Snapshot
@@ -38,7 +39,6 @@ SETTLE_SECONDS = 60
 """A restore test does not expect an object at every site before it has this age."""
 CLOCK_MARGIN_S = 5
 """`status` accepts this difference between the servers' clocks."""
-PARTS = "+segments"
 KEPT_HEADERS = ("content-", "cache-control", "expires", "etag", "x-object-", "x-static-large-object")
 
 
@@ -75,14 +75,14 @@ class FileRestore:
         self._require_space(summary["bytes"] + summary["replaced_bytes"])
         selected = f"(state = 'missing' OR {overwritten})"
         # The parts of multipart objects and the directories come before the objects that need them.
-        for kind in (f"path LIKE '%{PARTS}/%'", "path LIKE '%/'", "true"):
+        for kind in (f"path LIKE '%{PARTS_SUFFIX}/%'", "path LIKE '%/'", "true"):
             selected, now = f"{selected} AND NOT {kind}", f"{selected} AND {kind}"
             self._run_parallel(lambda file: self._copy(snapshot, file, file.path), snapshot.list_files(now))
 
     def remove_new(self, at: float, under: str, until: float) -> dict[str, Any]:
         """Move the files that were created between `at` and `until` to the history."""
         snapshot, selected = self._read_snapshot(at, under), "state = 'new' AND live_since < ? AND path"
-        is_part = f"substr(path, 1, instr(path, '/')) LIKE '%{PARTS}/'"
+        is_part = f"substr(path, 1, instr(path, '/')) LIKE '%{PARTS_SUFFIX}/'"
         self._run_parallel(self._remove, snapshot.list_files(f"{selected} NOT LIKE '%/' AND NOT {is_part}", until))
         parts = snapshot.list_files(f"{selected} NOT LIKE '%/' AND {is_part} ORDER BY path", until)
         for upload, own in groupby(parts, lambda part: re.sub(r"/\d+$", "", part.path)):
@@ -99,15 +99,14 @@ class FileRestore:
         # Its marker is read first, because an upload deletes that only after it has written its object.
         if not is_restored and self._store.find_newest(f"{self._account}/{upload}").exists:
             return True
-        path, _, upload_id = upload.replace(PARTS, "", 1).rpartition("/")
-        owner = self._store.find_newest(f"{self._account}/{path}")
-        return owner.exists and owner.headers.get("X-Object-Sysmeta-S3Api-Upload-Id") == upload_id
+        path, _, upload_id = upload.replace(PARTS_SUFFIX, "", 1).rpartition("/")
+        return get_upload_id(self._store.find_newest(f"{self._account}/{path}")) == upload_id
 
     def copy_beside(self, at: float, under: str, directory: str) -> dict[str, Any]:
         """Copy the files that have changed or gone since `at` into a directory of their bucket."""
         snapshot = self._read_snapshot(at, under)
         self._require_space(snapshot.summarize()["bytes"])
-        files = snapshot.list_files(f"state IN ('missing', 'changed') AND path NOT LIKE '%{PARTS}/%'")
+        files = snapshot.list_files(f"state IN ('missing', 'changed') AND path NOT LIKE '%{PARTS_SUFFIX}/%'")
         self._run_parallel(lambda file: self._copy(snapshot, file, _move(file.path, directory), directory), files)
         return self.progress
 
@@ -200,7 +199,7 @@ class FileRestore:
         headers = {key: value for key, value in source.headers.items() if key.lower().startswith(KEPT_HEADERS)}
         headers = {key: value for key, value in headers.items() if key not in {VERSION, WRITER}}
         body: Iterable[bytes] = self._read_chunks(source)
-        if size := headers.get("X-Object-Sysmeta-Slo-Size"):
+        if size := headers.get(MULTIPART_SIZE):
             headers["Content-Type"] += f";swift_bytes={size}"
             if directory:
                 body = [manifest := self._copy_parts(snapshot, source.body, directory)]
