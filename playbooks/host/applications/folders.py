@@ -34,7 +34,7 @@ MOUNT_OPTIONS = (
     "readwrite_timeout=280",
     # Open files are buffered in tmpdir, and /tmp is in memory on Debian 13. Swift checks each upload against its MD5.
     *("tmpdir=/var/tmp", "enable_content_md5", "complement_stat"),
-    # Swift keeps the parts of a multipart object that is overwritten, and they would count against the quota for ever.
+    # The parts of an upload that a lost host leaves unfinished would count against the quota until it is aborted.
     *("nomultipart", "nomixupload"),
 )
 
