@@ -73,6 +73,10 @@ class ParsedStatement:
         text, mark = self.dialect.decode(self.read_bytes(at)[:1000]), self[at]
         return text[1:-1].replace(mark * 2, mark) if mark in QUOTES else text
 
+    def read_used_database(self) -> str:
+        """Return the name after USE. MySQL's client accepts `USE a-b` without quotes."""
+        return "".join(map(self.read_name, range(1, len(self.tokens))))
+
     def list_local_names(self) -> set[str]:
         """Return the names that may be a table or an alias when they precede a dot."""
         places = (at for at in range(len(self.tokens)) if self[at + 1] != "." and self[at] != "'")

@@ -163,7 +163,7 @@ class DumpSession:
         """Take note of a statement that concerns the source's server, and return whether this is one."""
         words = " ".join(sql[at] for at in range(12))
         if sql.verb == "USE" and not sql.text[: sql.tokens[-1].start].count(b"\n"):
-            self._used = "".join(map(sql.read_name, range(1, len(sql.tokens))))
+            self._used = sql.read_used_database()
         elif sql.verb in {"LOCK", "UNLOCK"}:
             self._execute(b"COMMIT")  # as they would
             self._unfinished = "UNLOCK TABLES;" if sql.verb == "LOCK" else ""
@@ -197,9 +197,7 @@ class DumpSession:
         found = SessionSettings(*self._connection.query(READ_SETTINGS)[0])
         self._settings, self._applied = found if names_zone else found._replace(time_zone=zone), SessionSettings("", "")
         self._has_charset |= sql[1] == "NAMES" or found.charset != "utf8mb4"
-        self._reader.dialect = Dialect(
-            found.charset, "NO_BACKSLASH_ESCAPES" not in found.mode, "ANSI_QUOTES" in found.mode
-        )
+        self._reader.dialect = Dialect.from_session(found.charset, found.mode)
 
     def _run_definition(self, statement: Statement, sql: ParsedStatement) -> None:
         if sql.verb in {"CREATE", "ALTER"}:

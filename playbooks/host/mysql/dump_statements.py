@@ -36,6 +36,10 @@ class Dialect(NamedTuple):
     has_escapes: bool = True
     has_ansi_quotes: bool = False
 
+    @classmethod
+    def from_session(cls, charset: str, sql_mode: str) -> Dialect:
+        return cls(charset, "NO_BACKSLASH_ESCAPES" not in sql_mode, "ANSI_QUOTES" in sql_mode)
+
     def decode(self, text: bytes) -> str:
         is_known = self.charset in DOUBLE_BYTES or self.charset in {"gb2312", "latin1"}
         return text.decode(self.charset if is_known else "utf-8", "replace")

@@ -26,8 +26,10 @@ def run_statements(cursor: Any, database: str, script: str) -> None:
         reader.dialect = _read_dialect(cursor)
         for statement in (one for one in reader if not one.is_comment):
             sql = ParsedStatement(statement.text, reader.dialect)
-            if sql.verb == "USE" or (sql.verb, sql.kind) == ("CREATE", "DATABASE"):
-                former.add(_read_database_name(sql))
+            if sql.verb == "USE":
+                former.add(sql.read_used_database().lower())
+            elif (sql.verb, sql.kind) == ("CREATE", "DATABASE"):
+                former.add(sql.name.lower())
             if len(former) > 1:
                 raise ScriptFailed(reader.line, "the file names a second database. Give each its own file and need.")
             if _adapt_statement(sql, former, database):
@@ -41,11 +43,6 @@ def run_statements(cursor: Any, database: str, script: str) -> None:
         raise ScriptFailed(reader.line, f"{message} ({code}). {HINTS.get(code, '')}".strip()) from None
     if reader.rest.strip(b"\r\n ;"):
         raise ScriptFailed(reader.line, "this statement has no end.")
-
-
-def _read_database_name(sql: ParsedStatement) -> str:
-    """Return the name of a USE or CREATE DATABASE. MySQL's client accepts `USE a-b` without quotes."""
-    return ("".join(map(sql.read_name, range(1, len(sql.tokens)))) if sql.verb == "USE" else sql.name).lower()
 
 
 def _adapt_statement(sql: ParsedStatement, former: set[str], database: str) -> bool:
@@ -65,4 +62,4 @@ def _read_dialect(cursor: Any) -> Dialect:
     cursor.execute("SET character_set_client = utf8mb4, character_set_results = utf8mb4")
     cursor.execute("SELECT @@sql_mode LIMIT 1")
     (mode,) = cursor.fetchone()
-    return Dialect(has_escapes="NO_BACKSLASH_ESCAPES" not in mode, has_ansi_quotes="ANSI_QUOTES" in mode)
+    return Dialect.from_session("utf8mb4", mode)
