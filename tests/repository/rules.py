@@ -305,7 +305,7 @@ RULES: tuple[Rule, ...] = (
         pattern(
             r'os\.fsync\(|(?:\b(?:draft|new|fresh|temporary)|\.new"\)+)\.write_(?:text|bytes)\(',
             only=r"^playbooks/host/",
-            spare=r"^playbooks/host/(files\.py|object_store/)",
+            spare=r"^playbooks/host/files\.py",
         ),
         sample('path.with_suffix(".new").write_text(text)\n', "playbooks/host/stall.py"),
     ),

@@ -24,7 +24,7 @@ FREE_SHARE = 0.2
 GUARANTEED_SHARE = 0.4
 """The part of the volume that the logs keep even if something else fills it."""
 DELETED = ".deleted"
-"""The suffix of the empty file that stands for a day's log that was deleted early."""
+"""The suffix of the empty file that marks a day's log that was deleted early."""
 DAY_S, COMPRESS_AFTER_S, COMPRESS_FOR_S = 86400, 25 * 3600, 30
 
 

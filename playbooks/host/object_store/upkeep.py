@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
+from playbooks.host.files import replace_text
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
 from playbooks.host.object_store.client import StoreClient, StoreFailed, read_row_time
 from playbooks.host.object_store.history import (
@@ -82,9 +83,8 @@ def _measure_histories(site: StoreClient, names: Mapping[str, Any]) -> None:
             mark.touch()
         else:
             mark.unlink(missing_ok=True)
-    draft = HISTORY_STATE.with_suffix(".new")
-    draft.write_text(str(max((100 * one["bytes"] // one["limit"] for one in states if one["limit"]), default=0)))
-    draft.rename(HISTORY_STATE)
+    fullest = max((100 * one["bytes"] // one["limit"] for one in states if one["limit"]), default=0)
+    replace_text(HISTORY_STATE, str(fullest))
 
 
 def keep_expiring_history() -> None:
@@ -101,7 +101,7 @@ def keep_expiring_history() -> None:
 
 
 def expire_history(store: StoreClient, name: str, until: float) -> None:
-    """Delete the versions that were replaced before a Unix time. Raises StoreFailed, also for a doubtful clock."""
+    """Delete the versions that were replaced before a Unix time. Raises StoreFailed, also for an unconfirmed clock."""
     store.require_confirmed_clock()
     path, is_recorded = locate_history(name), False
     for row in store.list_rows(*path.split("/")):
