@@ -58,8 +58,9 @@ class FileRestore:
 
     def put_back(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
         """Bring back the missing files and, if allowed, the changed ones. `began` is the limit for `remove_new`."""
-        began = time.time()
-        self._copy_back(self._read_snapshot(at, under), f"state = 'changed' AND {may_overwrite}")
+        began, snapshot = time.time(), self._read_snapshot(at, under)
+        self._require_space(snapshot.sum_bytes("state != 'same'"))  # includes what `remove_new` will copy
+        self._copy_back(snapshot, f"state = 'changed' AND {may_overwrite}")
         return {"began": began, **self.progress}
 
     def reconcile(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
@@ -71,9 +72,8 @@ class FileRestore:
 
     def _copy_back(self, snapshot: Snapshot, overwritten: str) -> None:
         """Restore the missing files, and those that the SQL condition `overwritten` selects."""
-        summary = snapshot.summarize()
-        self._require_space(summary["bytes"] + summary["replaced_bytes"])
         selected = f"(state = 'missing' OR {overwritten})"
+        self._require_space(snapshot.sum_bytes(selected))
         # The parts of multipart objects and the directories come before the objects that need them.
         for kind in (f"path LIKE '%{PARTS_SUFFIX}/%'", "path LIKE '%/'", "true"):
             selected, now = f"{selected} AND NOT {kind}", f"{selected} AND {kind}"

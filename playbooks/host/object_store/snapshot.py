@@ -60,9 +60,9 @@ class Snapshot:
         self._require_history(name, at)  # versions may have expired meanwhile
 
     def summarize(self) -> dict[str, Any]:
-        """Return how many files are in each state, examples, and the bytes that a restore copies and replaces."""
+        """Return how many files are in each state, examples, and the bytes that a restore copies."""
         rows = self._database.execute(
-            "SELECT state, sum(path NOT LIKE '%/'), count(*), sum(size), sum(live_size) FROM files GROUP BY state"
+            "SELECT state, sum(path NOT LIKE '%/'), count(*), sum(size) FROM files GROUP BY state"
         ).fetchall()
         differing = [row for row in rows if row[0] != "same"]
         examples = self._database.execute(
@@ -74,9 +74,13 @@ class Snapshot:
             "changes": sum(row[2] for row in differing),
             "overwrites": any(row[0] != "missing" for row in differing),
             "bytes": sum(row[3] for row in differing),
-            "replaced_bytes": sum(row[4] for row in differing),
             "examples": dict(examples.fetchall()),
         }
+
+    def sum_bytes(self, condition: str) -> int:
+        """Return the size of the earlier and the live content of the files that a constant SQL condition selects."""
+        query = f"SELECT total(size + live_size) FROM files WHERE {condition}"  # noqa: S608 - a constant
+        return int(self._database.execute(query).fetchone()[0])
 
     def list_files(self, condition: str, *values: Any) -> Iterator[File]:
         """Yield the files that a constant SQL condition selects, which may end with ORDER BY and LIMIT."""

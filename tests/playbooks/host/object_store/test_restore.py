@@ -259,6 +259,24 @@ def test_a_restore_that_does_not_fit_changes_nothing(cluster: Cluster, name: str
     assert (answer["error"], read_all(store)) == ("no-space", {"a": b"new"})
 
 
+def test_the_pass_after_the_database_swap_needs_space_only_for_what_it_copies(cluster: Cluster, name: str) -> None:
+    """A new file and an overwritten one are each larger than the volume."""
+    store = cluster.open_s3(name)
+    for path in ("deleted", "overwritten"):
+        store.put(path, b"old")
+    at = time.time()
+    store.delete("deleted")
+    for path in ("added", "overwritten"):
+        store.put(path, bytes(2 << 20))
+
+    def reconcile(*, may_overwrite: bool) -> Any:
+        options = json.dumps({"at": at, "under": "", "may_overwrite": may_overwrite})
+        return json.loads(cluster.run_script(0, ON_SMALL_VOLUME, "reconcile", name, options).splitlines()[-1])
+
+    assert reconcile(may_overwrite=True)["error"] == "no-space"
+    assert reconcile(may_overwrite=False)["result"]["files"] == 1
+
+
 def test_the_restore_test_finds_a_version_that_one_site_lacks(cluster: Cluster, name: str) -> None:
     """It passes at the other sites, and leaves nothing that the application sees."""
     store = cluster.open_s3(name)
