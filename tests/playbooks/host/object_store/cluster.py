@@ -15,6 +15,7 @@ import socket
 import subprocess
 import sys
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import timedelta
@@ -59,6 +60,13 @@ replicas.EXTRA_WAIT_SECONDS = 10
 upkeep.MEASURE_SECONDS = float("inf")  # a measurement then shows that a change of the accounts has been applied
 listed = server.list_processes
 server.list_processes = lambda: (one for one in listed() if not one[0].endswith(("replicator", "auditor", "rsync")))
+from eventlet.wsgi import HttpProtocol
+def record(self, respond=HttpProtocol.handle_one_response):
+    if os.path.exists("/run/requests"):
+        with open("/run/requests", "a") as log:
+            print(self.server.address[1], self.command, self.path, file=log)
+    respond(self)
+HttpProtocol.handle_one_response = record
 server.main()
 """
 MOUNT = """
@@ -85,15 +93,15 @@ def render(name: str, **variables: Any) -> str:
 
 
 class Cluster:
-    """The sites are numbered 0 to 2."""
+    """The sites are numbered from 0."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, sites: int) -> None:
         self.folder, self.processes = folder, dict[int, subprocess.Popen[bytes]]()
-        self.cleanup = ExitStack()
+        self.sites, self.cleanup = range(sites), ExitStack()
         network = f"127.{100 + secrets.randbelow(100)}.{secrets.randbelow(256)}"
-        self.addresses = [f"{network}.{site + 1}" for site in range(3)]
+        self.addresses = [f"{network}.{site + 1}" for site in self.sites]
         self.accounts: dict[str, Any] = {"keys": {}, "buckets": {}, "quotas": {}, "history": {}, "folders": []}
-        for site in range(3):
+        for site in self.sites:
             self._configure(site)
             self._set_skew(site, 0)
         self._write_accounts()
@@ -115,7 +123,7 @@ class Cluster:
         (home / "etc/swift/store.json").write_text(json.dumps(settings | {"path": "/srv", "reserve_percent": 0}))
 
     def _write_accounts(self) -> None:
-        for site in range(3):
+        for site in self.sites:
             file = self.folder / f"{site}/etc/govcloud/object-accounts.json"
             file.with_suffix(".new").write_text(json.dumps(self.accounts))
             file.with_suffix(".new").rename(file)
@@ -176,6 +184,18 @@ class Cluster:
         command = self.build_command(site, "-c", SKEW_CLOCK + script, *argv)
         return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
 
+    @contextmanager
+    def count_requests(self) -> Iterator[Counter[str]]:
+        """Count the requests that all servers get during the block, by keys such as `proxy PUT` and `object HEAD`."""
+        logs, counts = [self.folder / f"{site}/run/requests" for site in self.sites], Counter[str]()
+        servers = {str(port): server for server, port in PORTS.items()}
+        for log in logs:
+            log.write_text("")
+        yield counts
+        for log in logs:
+            lines = log.rename(log.with_suffix(".counted")).read_text().splitlines()
+            counts.update(f"{servers[port]} {method}" for port, method, _ in map(str.split, lines))
+
     def wait_for_history(self) -> None:
         """Wait until the servers have saved the versions that overlapping changes replaced."""
         wait_for(lambda: not any(self.folder.glob("?/srv/node/data/superseded/*")))
@@ -208,7 +228,7 @@ class Cluster:
         return name
 
     def set_history(self, name: str, limit: int) -> None:
-        marks = [self._get_mark(site) for site in range(3)]
+        marks = [self._get_mark(site) for site in self.sites]
         wait_for(lambda: all(mark.exists() for mark in marks))
         for mark in marks:
             mark.unlink(missing_ok=True)
@@ -273,10 +293,10 @@ class Cluster:
 
 
 @contextmanager
-def run_cluster(folder: Path) -> Iterator[Cluster]:
-    cluster = Cluster(folder)
+def run_cluster(folder: Path, sites: int = 3) -> Iterator[Cluster]:
+    cluster = Cluster(folder, sites)
     try:
-        cluster.start(0, 1, 2)
+        cluster.start(*cluster.sites)
         yield cluster
     finally:
         cluster.cleanup.close()
