@@ -17,9 +17,10 @@ from operations.restore.files import list_application_data, read_answer
 from operations.restore.progress import describe_progress
 from operations.restore.service import RestoreService, build_choice_error
 from operations.restore.transfer import start_process
+from playbooks.host.folder_protocol import MAX_FILE_BYTES
 from topology.derived.applications import find_application
 
-LOADED = Text("files loaded:", "已载入文件：")
+PROCESSED = Text("files processed:", "已处理文件：")
 
 
 def load_files(service: RestoreService, need: str, source: Path) -> dict[str, Any]:
@@ -51,7 +52,8 @@ def send_directory(command: list[str], source: Path, host: str, note: Callable[[
     failures: list[OSError] = []
 
     def describe(counts: Mapping[str, int], seconds: float) -> Text:
-        return describe_progress(host, LOADED, f"{counts['loaded']:,} ({counts['bytes'] >> 20:,} MiB)", seconds)
+        files = sum(counts[outcome] for outcome in ("loaded", "same", "conflicts", "unsupported"))
+        return describe_progress(host, PROCESSED, f"{files:,} ({counts['bytes'] >> 20:,} MiB)", seconds)
 
     with start_process(command) as process:
 
@@ -105,6 +107,8 @@ def _write_archive(source: Path, stream: IO[bytes]) -> None:
             for path in (Path(parent, name) for name in (*directories, *files)):
                 entry, status = tarfile.TarInfo(str(path.relative_to(source))), path.lstat()
                 entry.type, entry.mtime = kinds.get(stat.S_IFMT(status.st_mode), tarfile.FIFOTYPE), status.st_mtime
+                if status.st_size > MAX_FILE_BYTES:
+                    entry.type = tarfile.FIFOTYPE  # the host reports it as unsupported, and needs no content for that
                 if entry.isfile():
                     entry.size = status.st_size
                     with path.open("rb") as content:

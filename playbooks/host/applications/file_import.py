@@ -9,8 +9,9 @@ import tarfile
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass, field
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from hashlib import md5
 from io import BytesIO
 from pathlib import Path
@@ -18,10 +19,10 @@ from typing import IO, NamedTuple
 
 from playbooks.host.applications.bucket import Bucket
 from playbooks.host.applications.reporting import InstallFailed
-from playbooks.host.folder_protocol import DIRECTORY_TYPE
+from playbooks.host.folder_protocol import DIRECTORY_TYPE, MAX_FILE_BYTES
 
-PARALLEL_UPLOADS, SMALL_BYTES, MAX_BYTES = 8, 1 << 20, 5 << 30
-TIMEOUT_S = 120.0
+PARALLEL_UPLOADS, SMALL_BYTES = 8, 1 << 20
+TIMEOUT_S, REPORT_SECONDS = 120.0, 1.0
 EXAMPLES = 10
 
 
@@ -33,6 +34,19 @@ class Entry(NamedTuple):
     mtime: float
     size: int
     content: IO[bytes]
+
+
+class EntryReader:
+    """Yields the unread content of an entry, and keeps the size and checksum of what was read."""
+
+    def __init__(self, entry: Entry) -> None:
+        self.entry, self.position, self.digest = entry, 0, md5(usedforsecurity=False)
+
+    def __iter__(self) -> Iterator[bytes]:
+        while chunk := self.entry.content.read(SMALL_BYTES):
+            self.position += len(chunk)
+            self.digest.update(chunk)
+            yield chunk
 
 
 @dataclass
@@ -73,24 +87,29 @@ def read_tar_stream(stream: IO[bytes]) -> Iterator[Entry]:
 
 def import_entries(bucket: Bucket, entries: Iterable[Entry], report: Callable[[ImportResult], None]) -> ImportResult:
     """Upload the entries, and call `report` about once a second. Raises InstallFailed if the store refuses one."""
-    result, pending, reported = ImportResult(), deque[tuple[Entry, Future[str]]](), time.monotonic()
+    result, pending, reported = ImportResult(), deque[tuple[EntryReader, Future[str]]](), time.monotonic()
+    expects_new = False
 
     def settle(remaining: int) -> None:
-        nonlocal reported
+        nonlocal reported, expects_new
         while len(pending) > remaining:
-            entry, upload = pending.popleft()
-            _count(result, entry, upload.result())
-        if time.monotonic() - reported > 1:
-            reported = time.monotonic()
-            report(result)
+            source, upload = pending[0]
+            if is_done := wait([upload], REPORT_SECONDS).done:
+                pending.popleft()
+                _count(result, source.entry, upload.result())
+                expects_new = upload.result() == "loaded"
+            if time.monotonic() - reported >= REPORT_SECONDS:
+                reported = time.monotonic()
+                report(replace(result, bytes=result.bytes + (0 if is_done else source.position)))
 
     with ThreadPoolExecutor(PARALLEL_UPLOADS) as pool:
         for entry in entries:
-            # A large file is read from its source while it is uploaded. A directory must precede its files.
-            is_parallel = entry.size <= SMALL_BYTES and entry.kind != stat.S_IFDIR
-            own = entry._replace(content=BytesIO(entry.content.read())) if is_parallel else entry
-            pending.append((own, pool.submit(_import_entry, bucket, own)))
-            settle(2 * PARALLEL_UPLOADS if is_parallel else 0)
+            if entry.name.rpartition("/")[0] in (earlier.entry.name for earlier, _ in pending):
+                settle(0)  # or the store would create the directory first, with today's date
+            is_small = entry.size <= SMALL_BYTES  # a large file is read from its source while it is uploaded
+            own = EntryReader(entry._replace(content=BytesIO(entry.content.read())) if is_small else entry)
+            pending.append((own, pool.submit(_import_entry, bucket, own, uploads_first=is_small and expects_new)))
+            settle(2 * PARALLEL_UPLOADS if is_small else 0)
         settle(0)
     return result
 
@@ -104,20 +123,14 @@ def _count(result: ImportResult, entry: Entry, outcome: str) -> None:
         result.examples[os.fsencode(entry.name).decode(errors="backslashreplace")] = outcome
 
 
-def _import_entry(bucket: Bucket, entry: Entry) -> str:
-    """Return the name of the count to which an entry belongs."""
+def _import_entry(bucket: Bucket, source: EntryReader, *, uploads_first: bool) -> str:
+    """Return the name of the count to which an entry belongs. `uploads_first` saves a request if the name is free."""
+    entry = source.entry
     is_directory, raw = entry.kind == stat.S_IFDIR, os.fsencode(entry.name)
-    is_supported = entry.kind in {stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK} and entry.size <= MAX_BYTES
+    is_supported = entry.kind in {stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK} and entry.size <= MAX_FILE_BYTES
     if not is_supported or len(raw) >= 1024 or raw.decode(errors="ignore").encode() != raw:
         return "unsupported"
     name, other = (f"{entry.name}/", entry.name) if is_directory else (entry.name, f"{entry.name}/")
-    digest = md5(usedforsecurity=False)
-
-    def read_chunks() -> Iterator[bytes]:
-        while chunk := entry.content.read(SMALL_BYTES):
-            digest.update(chunk)
-            yield chunk
-
     headers = {
         "content-type": DIRECTORY_TYPE if is_directory else mimetypes.guess_type(name)[0] or "application/octet-stream",
         "content-length": str(entry.size),
@@ -128,9 +141,14 @@ def _import_entry(bucket: Bucket, entry: Entry) -> str:
     try:
         if bucket.read_head(other, TIMEOUT_S).status == 200:
             return "conflicts"
-        response, outcome = bucket.read_head(name, TIMEOUT_S), "same"
+        body, response, outcome = list(source) if uploads_first else source, None, "loaded"
+        if uploads_first:
+            with suppress(OSError):  # the store may close the connection when it refuses the name
+                response = bucket.upload(name, headers, body, TIMEOUT_S)
+        if not response or response.status != 200:
+            response, outcome = bucket.read_head(name, TIMEOUT_S), "same"
         if response.status == 404:
-            response, outcome = bucket.upload(name, headers, read_chunks(), TIMEOUT_S), "loaded"
+            response, outcome = bucket.upload(name, headers, body, TIMEOUT_S), "loaded"
         if response.status == 412:  # another host was faster
             response, outcome = bucket.read_head(name, TIMEOUT_S), "same"
     except OSError as error:
@@ -141,8 +159,9 @@ def _import_entry(bucket: Bucket, entry: Entry) -> str:
         raise InstallFailed(
             "folder", f"{entry.name} was not stored ({response.status}). Check `size_gb` and the store."
         )
-    deque(read_chunks(), maxlen=0)
-    return outcome if is_directory or response.getheader("ETag", "").strip('"') == digest.hexdigest() else "conflicts"
+    deque(source, maxlen=0)
+    is_equal = response.getheader("ETag", "").strip('"') == source.digest.hexdigest()
+    return outcome if is_directory or is_equal else "conflicts"
 
 
 def _raise(error: OSError) -> None:

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import os
+import stat
 import sys
 from collections.abc import Iterator
+from io import BytesIO
 from pathlib import Path
+from threading import Event
 from typing import Any
 
 import pytest
@@ -13,6 +16,7 @@ import pytest
 from govcloud.errors import InputInvalid
 from operations.load_files import send_directory
 from playbooks.host.applications import folders
+from playbooks.host.applications.file_import import SMALL_BYTES, Entry, import_entries
 from playbooks.host.applications.files import write_file
 from playbooks.host.applications.reporting import InstallFailed
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, SECRET, Cluster, run_cluster
@@ -105,3 +109,65 @@ def test_a_failure_at_either_end_is_no_success(cluster: Cluster, tmp_path: Path)
     assert load(cluster, name, tmp_path, "wrong")["error"] == "not-stored"
     with pytest.raises(InputInvalid):
         load(cluster, name, tmp_path / "gone")
+
+
+def build_file(name: str, content: bytes = b"scan") -> Entry:
+    return Entry(name, stat.S_IFREG, DATE, len(content), BytesIO(content))
+
+
+def build_directory(name: str) -> Entry:
+    return Entry(name, stat.S_IFDIR, DATE, 0, BytesIO())
+
+
+def test_a_file_takes_two_requests_and_is_uploaded_once(cluster: Cluster) -> None:
+    """The HEAD looks for a directory of that name. The first entry, a directory here, takes a second one."""
+    bucket, files = cluster.open_bucket(cluster.add_account(is_folder=True)), 20
+
+    def count_load() -> list[int]:
+        with cluster.count_requests() as counts:
+            import_entries(bucket, [build_directory("a"), *(build_file(f"a/{n}") for n in range(files))], print)
+        return [counts[kind] for kind in ("proxy HEAD", "proxy PUT", "object HEAD", "object PUT")]
+
+    assert count_load() == [files + 2, files + 1, 9 * (files + 1), 3 * (files + 1)]
+    assert count_load() == [2 * (files + 1), 0, 6 * (files + 1), 0]
+
+
+@pytest.mark.parametrize("account", [{"is_folder": True}, {"history": 0}])
+def test_an_upload_without_a_lookup_replaces_nothing(cluster: Cluster, account: dict[str, Any]) -> None:
+    """Existing files follow new ones, so the import expects their names to be free."""
+    name, content = cluster.add_account(**account), os.urandom(SMALL_BYTES)
+    files = {"same": content, "other": content[::-1], "empty": b""}
+    for path in files:
+        cluster.open_s3(name).put(path, content)
+    entries = [build_directory("a"), build_file("a/new"), *map(build_file, files, files.values())]
+
+    result = import_entries(cluster.open_bucket(name), entries, print)
+
+    assert (result.loaded, result.same, list(result.examples)) == (1, 1, ["other", "empty"])
+    assert {cluster.read_at_site(0, name, path) for path in files} == {content}
+
+
+def test_progress_is_reported_within_a_large_file(cluster: Cluster) -> None:
+    """Its source delivers the rest only after a report of the first part."""
+    reported, size = Event(), 2 * SMALL_BYTES
+
+    class Source(BytesIO):
+        def read(self, count: int | None = -1) -> bytes:
+            assert not self.tell() or reported.wait(50)
+            return super().read(count)
+
+    entries = [Entry("video", stat.S_IFREG, DATE, size, Source(bytes(size)))]
+    bucket = cluster.open_bucket(cluster.add_account())
+
+    assert import_entries(bucket, entries, lambda so_far: reported.set() if so_far.bytes else None).bytes == size
+
+
+def test_a_file_above_the_limit_is_named_without_being_sent(cluster: Cluster, tmp_path: Path) -> None:
+    """The files are sparse. Sending the terabyte would outlast the test."""
+    for path, size in {"above": (5 << 30) + 1, "huge": 1 << 40, "small": 1}.items():
+        (tmp_path / path).touch()
+        os.truncate(tmp_path / path, size)
+
+    result = load(cluster, cluster.add_account(), tmp_path)["result"]
+
+    assert (result["loaded"], result["examples"]) == (1, {"above": "unsupported", "huge": "unsupported"})
