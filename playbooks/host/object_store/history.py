@@ -35,7 +35,7 @@ from swift.common.swob import (
 from swift.common.utils import FileLikeIter, Timestamp, closing_if_possible, drain_and_close
 from swift.common.wsgi import make_pre_authed_request
 from swift.obj.server import ObjectController
-from swift.proxy.controllers.base import get_container_info
+from swift.proxy.controllers.base import clear_info_cache, get_container_info
 
 from playbooks.host.folder_protocol import PLACEHOLDER_KEY, WRITER_HEADER
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
@@ -225,6 +225,7 @@ class History:
 
     def _require_space(self, request: Request, history: str, size: int, limit: int) -> None:
         """Refuse a change if history is full. Expiring versions early would let an intruder remove them by writing."""
+        clear_info_cache(request.environ, history, VERSIONS)
         info = get_container_info(request.environ | {"PATH_INFO": f"/v1/{history}/{VERSIONS}"}, self.app)
         if info["bytes"] is None:
             raise HTTPServiceUnavailable(body=b"The history cannot be reached.")

@@ -23,6 +23,7 @@ from swift.common.swob import Response
 from swift.common.utils import Timestamp, close_if_possible, monkey_patch
 
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX
+from playbooks.host.object_store.bucket_cache import cache_bucket_lookups
 from playbooks.host.object_store.client import StoreClient, StoreFailed
 from playbooks.host.object_store.folders import VERSION, WRITER
 from playbooks.host.object_store.history import MULTIPART_SIZE, PARTS_SUFFIX, get_upload_id
@@ -245,6 +246,7 @@ def _print_progress(restore: FileRestore) -> None:
 
 def main() -> None:
     monkey_patch()
+    cache_bucket_lookups()
     forbid_handoff_writes()
     shorten_ring_reload()
     action, name, options = sys.argv[1:]

@@ -21,6 +21,7 @@ from swift.container.updater import ContainerUpdater
 from swift.obj.updater import ObjectUpdater
 
 from playbooks.host.object_store.auditor import Auditor
+from playbooks.host.object_store.bucket_cache import cache_bucket_lookups
 from playbooks.host.object_store.history import accept_final_timestamps
 from playbooks.host.object_store.listings import forbid_stale_listings
 from playbooks.host.object_store.replicator import Replicator
@@ -76,6 +77,7 @@ def reap(children: dict[int, str], options: int = 0) -> None:
 def main() -> None:
     settings = load_settings()
     write_rings(settings)
+    cache_bucket_lookups()
     forbid_handoff_writes()
     forbid_stale_listings()
     accept_final_timestamps()

@@ -293,3 +293,15 @@ def test_the_restore_test_finds_a_version_that_one_site_lacks(cluster: Cluster, 
 
     assert (rehearse(0), rehearse(2)) == ((2, 0), (0, 2))
     assert read_all(store) == {"a": b"new"}
+
+
+def test_a_bucket_is_usable_at_once_at_a_site_that_just_missed_it(cluster: Cluster, name: str) -> None:
+    """The servers remember only the buckets that exist."""
+    there = cluster.open_s3(name, 1, "own")
+    with pytest.raises(FileNotFoundError):
+        there.put("a", b"a")
+    assert send(cluster, name, "PUT", "/own") == 200
+
+    there.put("a", b"a")
+
+    assert read_all(there) == {"a": b"a"}
