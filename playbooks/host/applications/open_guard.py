@@ -72,6 +72,13 @@ class OpenGuard:
 
     def _await_current(self, name: str, inode: int, *, may_be_new: bool) -> None:
         """Wait until an open gets the file's current content. Raises TimeoutError."""
+        if len(self._versions) >= MAX_REMEMBERED:
+            self._versions = {one: self._versions.get(one, "") for one in self._list_open_inodes()}
+        if may_be_new and inode not in self._versions:
+            with suppress(OSError):
+                if self._create_placeholder(name).status == 200:  # so there is no version to look up
+                    self._versions[inode] = ""
+                    return
         deadline = time.monotonic() + WAIT_SECONDS
         while True:
             response = _repeat_request(lambda: self._bucket.read_head(name, REQUEST_SECONDS))
@@ -86,13 +93,14 @@ class OpenGuard:
                 raise TimeoutError("its old content is still open on this host")
             may_be_new = False
         if may_be_new and response.status == 404:
-            # s3fs forgets a new file at any close, such as the guard's, unless the file is in the store.
-            headers = {"content-length": "0", "if-none-match": "*", WRITER_HEADER: self._writer}
-            headers |= {f"x-amz-meta-{PLACEHOLDER_KEY.lower()}": "yes", "x-amz-meta-mode": str(stat.S_IFREG | 0o750)}
-            _repeat_request(lambda: self._bucket.upload(name, headers, (), REQUEST_SECONDS))
-        if len(self._versions) >= MAX_REMEMBERED:
-            self._versions = {one: self._versions.get(one, "") for one in self._list_open_inodes()}
+            _repeat_request(lambda: self._create_placeholder(name))
         self._versions[inode] = version
+
+    def _create_placeholder(self, name: str) -> HTTPResponse:
+        """Store an empty file if the name is free. Without it, s3fs forgets a new file when the guard closes it."""
+        headers = {"content-length": "0", "if-none-match": "*", WRITER_HEADER: self._writer}
+        headers |= {f"x-amz-meta-{PLACEHOLDER_KEY.lower()}": "yes", "x-amz-meta-mode": str(stat.S_IFREG | 0o750)}
+        return self._bucket.upload(name, headers, (), REQUEST_SECONDS)
 
     def _list_open_inodes(self) -> Iterator[int]:
         """Yield the inodes of the folder's files that any process has open or mapped, without asking s3fs."""

@@ -87,6 +87,30 @@ def test_a_close_fails_instead_of_undoing_another_hosts_write(mounts: tuple[Path
     assert [(there / file).read_text() for file in ("log", "new")] == ["1\nearly\n", "early\n"]
 
 
+def test_a_new_file_takes_seven_requests(cluster: Cluster, name: str) -> None:
+    """s3fs looks up NAME and NAME/ twice, and the guard's placeholder once. Only the content's upload follows."""
+    files = 10
+    with cluster.mount(name, 0) as mount, cluster.count_requests() as counts:
+        began = time.monotonic()
+        for number in range(files):
+            (mount / str(number)).write_bytes(b"scan")
+        seconds = time.monotonic() - began
+
+    assert (counts["proxy PUT"], counts["object PUT"], counts["container PUT"]) == (2 * files, 6 * files, 6 * files)
+    assert counts["proxy HEAD"] // files == 5
+    assert counts["object HEAD"] // files == 3 * 7
+    assert max(counts["account HEAD"], counts["container HEAD"]) <= 2 + seconds
+
+
+def test_opening_an_empty_file_does_not_replace_it(cluster: Cluster, name: str, mounts: tuple[Path, Path]) -> None:
+    """The guard takes it for a new one."""
+    cluster.open_s3(name).put("empty", b"")
+    before = cluster.list_stored(name, "data")
+
+    assert (mounts[0] / "empty").read_bytes() == b""
+    assert cluster.list_stored(name, "data") == before
+
+
 def test_ordinary_programs_work(mounts: tuple[Path, Path]) -> None:
     """They flush a file several times, set dates, and replace files and directories."""
     here, there = mounts
