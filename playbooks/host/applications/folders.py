@@ -30,8 +30,8 @@ MOUNT_OPTIONS = (
     "stat_cache_expire=60",
     # HAProxy cuts the connections to a lost site, and s3fs sends the request again after 2 to 4 s.
     *("connect_timeout=5", "retries=4"),
-    # The store is silent while it copies a large file for a rename or for the history. HAProxy allows it 5 minutes.
-    "readwrite_timeout=280",
+    # The store is silent while it copies a large file for a rename or for the history. HAProxy allows it 30 minutes.
+    "readwrite_timeout=1780",
     # Open files are buffered in tmpdir, and /tmp is in memory on Debian 13. Swift checks each upload against its MD5.
     *("tmpdir=/var/tmp", "enable_content_md5", "complement_stat"),
     # The parts of an upload that a lost host leaves unfinished would count against the quota until it is aborted.

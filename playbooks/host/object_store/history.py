@@ -18,7 +18,7 @@ from typing import Any
 from urllib.parse import quote
 
 import eventlet
-from swift.common.constraints import check_utf8
+from swift.common import constraints
 from swift.common.middleware.versioned_writes.legacy import DELETE_MARKER_CONTENT_TYPE
 from swift.common.swob import (
     HTTPAccepted,
@@ -26,6 +26,7 @@ from swift.common.swob import (
     HTTPException,
     HTTPForbidden,
     HTTPPreconditionFailed,
+    HTTPRequestEntityTooLarge,
     HTTPServiceUnavailable,
     Request,
     Response,
@@ -142,12 +143,14 @@ class History:
             return self.app
         if request.method == "PUT" and len(name.encode(errors="surrogateescape")) > NAME_LIMIT and not is_restoring:
             return HTTPBadRequest(body=b"The object's name is too long.")
-        if not check_utf8(wsgi_to_str(request.path_info)):
+        if not constraints.check_utf8(wsgi_to_str(request.path_info)):
             return self.app  # which refuses the name
         return find_refusal(request) or self._write(request, newest)
 
     def _write(self, request: Request, newest: Answer | None) -> Response:
         """Apply a change, and repeat it if Swift discards it, which happens before the body is read."""
+        if (request.content_length or 0) > constraints.MAX_FILE_SIZE:
+            return HTTPRequestEntityTooLarge()  # Swift would refuse it only after the copy to the history
         account, container, name = split_request_path(request)
         limit = 0 if request.environ.get(UNUSED) else read_history_limit(account)
         needs_lookup = limit or request.method == "DELETE" or MULTIPART_SIZE in request.headers

@@ -1,7 +1,7 @@
 """Makes each replica list the objects that it holds, so that a quorum of listings names every acknowledged object.
 
 An object server records a write in the listing of its own replica, instead of one that the proxy chose. It also
-reports its clock in every answer.
+reports its clock in every answer, and lets a download pause.
 """
 
 from __future__ import annotations
@@ -27,6 +27,9 @@ def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable
 
     def wrap(server: WsgiApplication) -> WsgiApplication:
         def redirect_update(environment: dict[str, Any], start_response: Any) -> Any:
+            if environment["REQUEST_METHOD"] == "GET":
+                # The proxy or the tunnel ends an unread download. `client_timeout` would also apply to replication.
+                environment["eventlet.input"].get_socket().settimeout(None)
             if partition := environment.get("HTTP_X_CONTAINER_PARTITION"):
                 node = next(node for node in ring.get_part_nodes(int(partition)) if node["region"] == replica)
                 environment["HTTP_X_CONTAINER_HOST"] = f"{node['ip']}:{node['port']}"

@@ -182,7 +182,7 @@ class Cluster:
     def run_script(self, site: int, script: str, *argv: str) -> str:
         """Run Python code as on a site's server, and return its output."""
         command = self.build_command(site, "-c", SKEW_CLOCK + script, *argv)
-        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=280).stdout
 
     @contextmanager
     def count_requests(self) -> Iterator[Counter[str]]:
