@@ -24,6 +24,12 @@ from playbooks.host.object_store import restore
 subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "none", "/srv"], check=True, timeout=10)
 restore.main()
 """
+SLOWLY = """
+import time
+from playbooks.host.object_store import restore
+restore.FileRestore._copy = lambda *args, copy=restore.FileRestore._copy: (copy(*args), time.sleep(1))
+restore.main()
+"""
 EXPIRE = """
 import sys
 from playbooks.host.object_store import client, upkeep
@@ -228,12 +234,12 @@ def test_a_site_that_missed_the_damage_restores_correctly(cluster: Cluster, name
 
 def test_a_restore_stops_when_its_reader_is_gone_and_can_be_repeated(cluster: Cluster, name: str) -> None:
     """No file is left half written."""
-    store, files = cluster.open_s3(name), {f"{number}": os.urandom(2000) for number in range(100)}
+    store, files = cluster.open_s3(name), {f"{number}": os.urandom(2000) for number in range(40)}
     for path, content in files.items():
         store.put(path, content)
     options = {"at": time.time(), "under": "", "may_overwrite": True}
     store.delete(list(files))
-    argv = cluster.build_command(0, "-m", "playbooks.host.object_store.restore", "put_back", name, json.dumps(options))
+    argv = cluster.build_command(0, "-c", SLOWLY, "put_back", name, json.dumps(options))
     with subprocess.Popen(argv, stdout=subprocess.PIPE) as process:
         assert process.stdout
         process.stdout.close()
