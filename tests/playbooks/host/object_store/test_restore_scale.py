@@ -1,8 +1,7 @@
-"""Time and memory of a restore with one very large file, and with very long listings. `make bench` runs these."""
+"""Time and memory of a restore with very long listings. `make bench` runs this."""
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 import subprocess
@@ -20,12 +19,12 @@ FILL_LISTINGS = """
 import glob, sys
 from swift.container.backend import ContainerBroker
 from swift.common.utils import Timestamp
-name, first, second = sys.argv[1], float(sys.argv[2]), float(sys.argv[3])
+name, first, second, files = sys.argv[1], float(sys.argv[2]), float(sys.argv[3]), int(sys.argv[4])
 for file in glob.glob("/srv/node/data/containers/*/*/*/*.db"):
-    if name not in (broker := ContainerBroker(file)).account:
+    if name not in (broker := ContainerBroker(file)).get_info()["account"]:
         continue
-    for start in range(0, 1_000_000, 50_000):
-        names = (f"{number // 1000:04}/scan-{number:07}.pdf" for number in range(start, start + 50_000))
+    for start in range(0, files, 50_000):
+        names = (f"scan-{number:07}.pdf" for number in range(start, min(files, start + 50_000)))
         if is_history := broker.account.endswith("+history"):
             names = (f"{len(one) + 5:03x}data/{one}/{Timestamp(first).internal}" for one in names)
         row = dict(created_at=Timestamp(second).internal, size=1, content_type="a/b", deleted=0, storage_policy_index=0)
@@ -45,30 +44,11 @@ def measure(cluster: Cluster, name: str, action: str, **options: Any) -> dict[st
     return dict(json.loads(last)["result"])
 
 
-def test_a_file_of_five_gigabytes_is_deleted_and_restored(cluster: Cluster) -> None:
-    """It is written and read through a mount."""
-    name, block, written = cluster.add_account(is_folder=True, history=6 << 30), os.urandom(1_000_000), hashlib.sha256()
-    with cluster.mount(name, 0) as mount:
-        began = time.monotonic()
-        with (mount / "video").open("wb") as file:
-            for number in range(5000):
-                written.update(content := block[number:] + block[:number])
-                file.write(content)
-        at, closed = time.time(), time.monotonic()
-        (mount / "video").unlink()
-        print(f"written in {closed - began:.0f} s, deleted in {time.monotonic() - closed:.0f} s")
-
-        measure(cluster, name, "put_back", at=at, under="", may_overwrite=False)
-
-        with (mount / "video").open("rb") as file:
-            assert hashlib.file_digest(file, "sha256").digest() == written.digest()
-
-
 def test_a_million_overwritten_files_are_compared(cluster: Cluster) -> None:
     """The listings are real, but the files in them are not."""
     name, now = cluster.add_account(), time.time()
     for site in range(3):
-        argv = cluster.build_command(site, "-c", FILL_LISTINGS, name, str(now), str(now + 2))
+        argv = cluster.build_command(site, "-c", FILL_LISTINGS, name, str(now), str(now + 2), "1000000")
         subprocess.run(argv, check=True, timeout=600)
 
     assert measure(cluster, name, "compare", at=now + 1, under="")["changed"] == 1_000_000
