@@ -27,6 +27,7 @@ def load_data(
     console: Console, path: Path, name: str, need: str, source: Path, approval: Path | None, *, yes: bool
 ) -> int:
     from commands.restore import finish_report, require_confirmation, show_applied_changes
+    from health.status.unfinished_restores import RestoreMarker
     from operations.load_files import load_files
     from operations.restore.dumps import find_dump_target, load_dump
     from operations.restore.engines import DUMP_LOADERS
@@ -43,7 +44,13 @@ def load_data(
 
     with open_application(path, name, "", console.note) as application:
         if (database := find_dump_target(application, need, source)) is None:
-            return _show_loaded_files(console, load_files(application, need, source), source)
+            marker, arguments = (
+                RestoreMarker(application.home, name, "load", need),
+                [name, need, "--from", str(source.absolute())],
+            )
+            with marker.hold("app load", arguments, lambda error: error.code == "files-load-failed"):
+                result = load_files(application, need, source)
+            return _show_loaded_files(console, result, source)
         labels = DUMP_LOADERS[application.cloud.services[str(database.service)].kind].DUMP_FINDINGS
         report = load_dump(application, database, source, approval, partial(review, labels))
     show_applied_changes(console, report)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.recover.loss import bind_loss
+from commands.recover.output import UNFINISHED_RESTORE
 from topology.planning.cluster_state import Tristate, tristate_all
 from topology.planning.recovery import apply_client_probes
 from topology.planning.steps import PlanKind, StepAction
@@ -83,7 +84,17 @@ def inspect_cloud(inspector: CloudInspector, path: Path, to: str, options: Drill
         for name, one in assessment.diagnoses.items()
     }
     assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(inspector), _list_signed(options))
-    return CloudDiagnosis(state, assessment, findings, list_warnings(state), find_rejoin_plan(state))
+    warnings = (*list_warnings(state), *_list_restore_warnings(inspector, path))
+    return CloudDiagnosis(state, assessment, findings, warnings, find_rejoin_plan(state))
+
+
+def _list_restore_warnings(inspector: CloudInspector, path: Path) -> list[RepairFinding]:
+    from dr_drills.repair.state import FailedComponent, RepairFinding
+    from health.status.unfinished_restores import list_unfinished_restores
+
+    warn = partial(RepairFinding, UNFINISHED_RESTORE, FailedComponent.SERVICE, needs_operator=True)
+    unfinished = list_unfinished_restores(inspector.opened.state_directory, path)
+    return [warn(one.subject, one.message, command=one.command) for one in unfinished]
 
 
 def get_plans_folder(inspector: CloudInspector) -> Path:

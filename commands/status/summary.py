@@ -28,6 +28,7 @@ APPLICATION_LABELS = {
     "not-probed": Text("not probed", "未探测"),
 }
 """The keys of both tables are in the order in which their rows are shown."""
+_UNFINISHED = Text("A RESTORE IS UNFINISHED", "有未完成的恢复")
 
 
 class StatusProblem(NamedTuple):
@@ -73,7 +74,8 @@ def summarize_status(status: CloudStatus, path: Path) -> StatusSummary:
         headline = Text("this machine has no record of a finished deployment", "本机没有已完成部署的记录")
         return StatusSummary("unknown", headline, problems, f"govcloud plan {topology}")
     if not status.exit_code:
-        return StatusSummary("pass", _describe_healthy_cloud(status, problems), problems)
+        repeat = next((one.command for one in status.unfinished), "")
+        return StatusSummary("pass", _describe_healthy_cloud(status, problems), problems, repeat)
     verdict = "fail" if health and health.exit_code == 1 else "unknown"
     command = "recover" if health and health.findings else "preflight"
     return StatusSummary(verdict, _describe_failure(status, lost, problems), problems, f"govcloud {command} {topology}")
@@ -87,10 +89,11 @@ def sort_applications(status: CloudStatus) -> list[EvaluatedApplication]:
 def _describe_healthy_cloud(status: CloudStatus, warnings: tuple[StatusProblem, ...]) -> Text:
     total, protected = len(status.applications), sum(one.view.protection.is_pass for one in status.applications)
     share = Text(f"protected applications: {protected:,} of {total:,}", f"{total:,} 个应用中 {protected:,} 个已保护")
-    count = len(warnings) - _count_saved_writes(warnings)
+    count = len(warnings) - _count_saved_writes(warnings) - len(status.unfinished)
     return join_texts(
         NOTHING if warnings else Text("all checks pass", "所有检查均通过"),
         _describe_saved_writes(warnings),
+        _UNFINISHED if status.unfinished else NOTHING,
         Text(f"{count} warning{'s' * (count > 1)}", f"{count} 个警告") if count else NOTHING,
         share if total else NOTHING,
     )
@@ -114,6 +117,7 @@ def _describe_failure(status: CloudStatus, lost: tuple[str, ...], problems: tupl
         Text(f"{down} application{'s' * (down > 1)} down", f"{down} 个应用中断") if down else NOTHING,
         Text(f"{count} problem{'s' * (count > 1)}", f"{count} 个问题"),
         _describe_saved_writes(problems),
+        _UNFINISHED if status.unfinished else NOTHING,
     )
 
 
@@ -124,6 +128,7 @@ def _list_problems(status: CloudStatus) -> Iterator[StatusProblem]:
     for verdict, subject, error in errors:
         if error:
             yield StatusProblem(verdict, subject, join_texts(error.what, error.fix))
+    yield from (StatusProblem("warning", one.subject, one.message) for one in status.unfinished)
     if status.services:
         yield from _group_findings(status.services)
 

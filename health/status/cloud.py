@@ -16,6 +16,7 @@ from health.probes.credentials import ProbeCredentials
 from health.readings import Readings
 from health.status.applications import ApplicationStatusView
 from health.status.report import EvaluatedApplication, HealthReport, evaluate_health, probe_cloud
+from health.status.unfinished_restores import UnfinishedRestore, list_unfinished_restores
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
 from inventories.hosts import build_host_registry
@@ -47,6 +48,7 @@ class CloudStatus:
     trouble: GovcloudError | None = None
     applications: tuple[EvaluatedApplication, ...] = ()
     has_services: bool = True
+    unfinished: tuple[UnfinishedRestore, ...] = ()
 
     @property
     def exit_code(self) -> int:
@@ -73,6 +75,7 @@ class CloudStatus:
             "remarks": services["remarks"] if services else [],
             "warnings": services["warnings"] if services else [],
             "applications": {one.view.name: one.document() for one in self.applications},
+            "unfinished_restores": [one.document() for one in self.unfinished],
         }
 
 
@@ -100,7 +103,8 @@ class StatusTarget:
             unprobed = tuple(EvaluatedApplication(ApplicationStatusView(one)) for one in self.protection)
             return CloudStatus(sites, None, applications=unprobed, has_services=bool(cloud.services))
         health = evaluate_health(self.fleet, readings, link_names(cloud), self.protection)
-        return CloudStatus(sites, health, self.trouble, health.applications)
+        unfinished = list_unfinished_restores(self.workspace.home, self.workspace.source)
+        return CloudStatus(sites, health, self.trouble, health.applications, unfinished=unfinished)
 
 
 def load_status_target(workspace: Workspace) -> StatusTarget:

@@ -7,12 +7,14 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import UTC
+from functools import partial
 from hashlib import sha256
 from typing import Any
 
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from health.status.unfinished_restores import RestoreMarker
 from operations.restore.approval import approve_changes
 from operations.restore.engines import CACHE_FLUSHERS, RESTORE_ENGINES
 from operations.restore.files import (
@@ -115,11 +117,23 @@ def restore_application(
             show(report)
         if request.beside:
             _copy_beside(tool, files, request, report)
+        marker = RestoreMarker(service.home, service.name, request.path)
         if request.put_back and report.changes:
             approve_changes(service, request, report)
             confirm()
-            _put_back(service, tool, compared, databases, report)
+        is_repeat = marker.exists()
+        if request.put_back and (report.changes or is_repeat):
+            options = ["--application", service.name, *request.list_put_back_options()]
+            with marker.hold("restore", options, partial(_is_half_restored, report)):
+                if is_repeat and databases:  # the killed run may have replaced them, so that they no longer differ
+                    _flush_caches(service)
+                _put_back(service, tool, compared, databases, report)
     return report
+
+
+def _is_half_restored(report: RestoreReport, error: GovcloudError) -> bool:
+    """Files that users overwrote need only a restore of their own path, which that error asks for."""
+    return error.code != "restore-files-changed" and any(one.state != "not-done" for one in report.changes)
 
 
 def _put_back(

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
+from health.status.unfinished_restores import RestoreMarker
 from operations.restore.approval import require_second_person
 from operations.restore.dump_files import DumpFile, decode_head, find_size_limit
 from operations.restore.engines import DUMP_LOADERS, DUMP_SIGNATURES
@@ -54,7 +55,9 @@ def load_dump(
         if report.needs_second_person:
             used = report.read_used_approvals()
             report.record_approval(require_second_person(service, str(compared.digest), approval, "", used))
-        compared.put_back()
+        marker = RestoreMarker(application.home, application.name, "load", need.key)
+        with marker.hold("app load", [application.name, need.key, "--from", str(source.absolute())], lambda _: False):
+            compared.put_back()
     return report
 
 

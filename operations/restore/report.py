@@ -100,6 +100,10 @@ class RestoreReport:
         return any(change.second_person for change in self.changes)
 
     @property
+    def is_partly_applied(self) -> bool:
+        return {change.state == "done" for change in self.changes} == {True, False}
+
+    @property
     def page(self) -> str:
         return str(self.journal.folder / REPORT_HTML)
 

@@ -24,6 +24,16 @@ class RestoreRequest:
     path: str = ""
     beside: bool = False
 
+    def list_put_back_options(self) -> list[str]:
+        """Return the options that repeat this restore. An approval cannot be used twice."""
+        selection = {"--database": self.database, "--table": self.table, "--path": self.path}
+        return [
+            *(word for pair in selection.items() if pair[1] for word in pair),
+            "--at",
+            self.at.isoformat(),
+            "--put-back",
+        ]
+
 
 @dataclass(frozen=True)
 class ComparedDatabase:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import ExitStack
 
+from health.status.unfinished_restores import RestoreMarker
 from operations.restore.approval import approve_changes
 from operations.restore.engines import RESTORE_ENGINES
 from operations.restore.report import RestoreReport, record_restore_run
@@ -26,8 +27,13 @@ def run_restore(
             report.plan_sha256 = compared.digest
         finally:
             show(report)
+        marker = RestoreMarker(service.home, service.name, request.database, request.table)
         if request.put_back and report.changes:
             approve_changes(service, request, report)
             confirm()
-            compared.put_back()
+            options = ["--service", service.name, *request.list_put_back_options()]
+            with marker.hold("restore", options, lambda _: report.is_partly_applied):
+                compared.put_back()
+        elif request.put_back:
+            marker.clear()
     return report
