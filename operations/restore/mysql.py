@@ -66,6 +66,13 @@ def _build_error(service: RestoreService, host: str, code: str, detail: str) -> 
         return InputInvalid(what, code="restore-time-not-covered", where=service.name, fix=fix)
     if code == "interrupted":
         return build_stopped_error(service.name)
+    if code == "busy":
+        what = Text("another restore or load is running on this host", "该主机上正在进行另一项恢复或载入")
+        fix = Text(
+            "repeat when it has ended; one that has lost its connection stops within about six minutes",
+            "请在其结束后重试；连接已中断的操作会在约六分钟内停止",
+        )
+        return GateRefused(what, code="cloud-locked", where=host, fix=fix)
     if code == "foreign-key":
         what = Text("a table with foreign keys cannot be restored alone", "带外键的表不能单独恢复")
         fix = Text("omit --table, or copy its rows after --keep", "请去掉 --table，或用 --keep 后自行复制其数据")

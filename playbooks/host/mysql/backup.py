@@ -26,7 +26,7 @@ from playbooks.host.files import hold_lock, set_marker, try_lock
 from playbooks.host.mysql.accounts import read_sizes
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.other_engines import copy_other_engines
-from playbooks.host.mysql.server import Server, run_program
+from playbooks.host.mysql.server import ENDS_WITH_CALLER, Server, run_program
 from playbooks.host.mysql.settings import (
     DATA,
     HOME,
@@ -138,7 +138,8 @@ class Repository:
 
     def run(self, *argv: str, folder: Path = HOME) -> bytes:
         options = (f"--cacert={TLS / 'ca.crt'}", "--option=s3.bucket-lookup=path", "--quiet")
-        return run_program(["restic", *options, *argv], "repository", env=self._environment, cwd=folder)
+        prefix = ENDS_WITH_CALLER if argv[0] == "restore" else ()
+        return run_program([*prefix, "restic", *options, *argv], "repository", env=self._environment, cwd=folder)
 
     def list_snapshots(self) -> list[Snapshot]:
         try:

@@ -21,7 +21,7 @@ from typing import Any
 import pymysql
 
 from playbooks.host.files import hold_lock, set_marker
-from playbooks.host.mysql import accounts, copies, group, install, member, records, rehearsal, restore
+from playbooks.host.mysql import accounts, copies, group, install, member, records, restore, scratch
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, write_record
@@ -153,7 +153,7 @@ ACTIONS: dict[str, Callable[..., Any]] = {
 def _report_progress(action: str, done: threading.Event) -> None:
     """Print progress lines. Interrupt the action if nobody reads them, and a restore test if a real restore waits."""
     with suppress(OSError):
-        while not (action == "rehearse" and rehearsal.is_restore_waiting()):
+        while not (action == "rehearse" and scratch.is_claimed()):
             if done.wait(PROGRESS_INTERVAL_S):
                 return
             os.write(sys.stdout.fileno(), f"{json.dumps({'progress': restore.describe_progress(action)})}\n".encode())
@@ -164,10 +164,10 @@ def main(argv: list[str]) -> int:
     if not 0 < len(argv) < 3 or argv[0] not in ACTIONS:
         sys.exit(f"usage: govcloud-mysql {'|'.join(ACTIONS)} [JSON]")
     done, answer = threading.Event(), dict[str, Any]()
-    if argv[0] in LONG_ACTIONS:
-        signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job inherits that it is ignored
-        threading.Thread(target=_report_progress, args=(argv[0], done), daemon=True).start()
     try:
+        if argv[0] in LONG_ACTIONS:
+            signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job inherits that it is ignored
+            threading.Thread(target=_report_progress, args=(argv[0], done), daemon=True).start()
         answer["result"] = ACTIONS[argv[0]](load_settings(), **json.loads(argv[1]) if argv[1:] else {})
     except ToolFailed as error:
         answer = {"error": error.code, "detail": error.detail}

@@ -40,7 +40,8 @@ def restore_newest(settings: Settings) -> float:
     """Restore all that the backups have into the temporary server, and return its age in seconds."""
     began, snapshots = time.time(), backup.Repository(settings).list_snapshots()
     at = max((one.at for one in snapshots if one.kind == backup.LOGS), default=began)
-    scratch.restore_time(settings, snapshots, at)
+    with scratch.fill_scratch():
+        scratch.restore_time(settings, snapshots, at)
     return round(max(0.0, began - at), 1)
 
 

@@ -11,36 +11,24 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from playbooks.host.files import hold_lock, try_lock
+from playbooks.host.files import hold_lock
 from playbooks.host.mysql import backup, scratch, tables
 from playbooks.host.mysql.accounts import read_sizes
 from playbooks.host.mysql.gtids import Intervals, count_gtids, parse_gtids, subtract_gtids
 from playbooks.host.mysql.server import Server
-from playbooks.host.mysql.settings import RUNTIME, Settings
+from playbooks.host.mysql.settings import Settings
 
 MAX_LOAD_BYTES = 256 << 20
 """The trial load is replicated and logged, so above this total it takes only the first rows of each table."""
 ATTEMPTS_PER_TRANSACTION = 50
 """After each such number of attempts, one more transaction of unknown visibility is accepted."""
-RUNNING, WAITING = RUNTIME / "restore-test.lock", RUNTIME / "restore-waiting.lock"
-
-
-def stop_test() -> None:
-    """Stop a restore test from any controller, and wait until it has removed its temporary server."""
-    with hold_lock(WAITING), hold_lock(RUNNING):
-        pass
-
-
-def is_restore_waiting() -> bool:
-    with try_lock(WAITING) as is_free:
-        return not is_free
 
 
 def rehearse(settings: Settings, databases: list[str]) -> dict[str, Any]:
     """Return the checksums of the live and the restored databases, and how much of each was loaded."""
     if not backup.read_base_time():
         backup.back_up(settings)
-    with hold_lock(RUNNING), Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
+    with hold_lock(scratch.IN_USE), Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
         at, (certain, possible) = time.time(), _open_view(live)
         ended, expected = time.time(), tables.survey_databases(live, databases)
         live.run("COMMIT")

@@ -71,8 +71,7 @@ def _compare_servers(live: Server, restored: Server, names: list[str]) -> Docume
 
 def compare(settings: Settings, at: float, databases: list[str], table_to_replace: str = "") -> Document:
     """Restore a time into the temporary server, and return the checksums of its databases and of the live ones."""
-    rehearsal.stop_test()
-    with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, scratch.remove_on_failure():
+    with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored, scratch.fill_scratch():
         snapshots = backup.Repository(settings).list_snapshots()
         if not any(one.kind == backup.LOGS and one.at >= at for one in snapshots):
             snapshots = backup.store_logs(settings)
@@ -84,8 +83,7 @@ def compare(settings: Settings, at: float, databases: list[str], table_to_replac
 
 def inspect_dump(settings: Settings, database: str) -> Document:
     """Load the dump on standard input into the temporary server, and return its findings and checksums."""
-    rehearsal.stop_test()
-    with Server() as live, Server(scratch.SCRATCH_SOCKET) as loaded, scratch.remove_on_failure():
+    with Server() as live, Server(scratch.SCRATCH_SOCKET) as loaded, scratch.fill_scratch():
         findings = load_dump(settings, _find_database(settings, database), _read_input())
         tables.recompute_generated_columns(live, loaded, database)
         return {"findings": findings, **_compare_servers(live, loaded, [database])}
@@ -101,9 +99,9 @@ def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
     if not _is_serving(settings):
         raise ToolFailed("moved", "this server is no longer the primary")
     target = _find_database(settings, database)
-    if (survey := read_record(COMPARED, {}).get(database)) is None:
-        raise ToolFailed("scratch", f"the temporary server has no complete copy of {database}")
-    with Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
+    with scratch.claim_scratch(), Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
+        if (survey := read_record(COMPARED, {}).get(database)) is None:
+            raise ToolFailed("scratch", f"the temporary server has no complete copy of {database}")
         swap.recover_put_back()
         accounts.apply_accounts(live, settings)  # members that lost their volumes have none
         return tables.replace_database(live, restored, target, survey, table)
@@ -111,7 +109,8 @@ def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
 
 def clean_up(settings: Settings) -> None:
     """Remove the temporary server. The controller asks for that last, also after a put-back that was killed."""
-    scratch.remove_scratch()
+    with scratch.claim_scratch():
+        scratch.remove_scratch()
     if _is_serving(settings):
         swap.recover_put_back()
 

@@ -12,16 +12,21 @@ from uuid import UUID
 
 import pymysql
 
+from playbooks.host.files import hold_lock, try_lock
 from playbooks.host.mysql.backup import Repository, Snapshot, choose_snapshots, require_room
 from playbooks.host.mysql.other_engines import build_engine_option, restore_other_engines
 from playbooks.host.mysql.server import Server, build_command, run_program
-from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, SOCKET, WORK, Settings, ToolFailed
+from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, RUNTIME, SOCKET, WORK, Settings, ToolFailed
 
 UNIT = "govcloud-mysql-scratch.service"
 FOLDER = WORK / "scratch"
 SCRATCH_DATA, SCRATCH_SOCKET = FOLDER / "data", FOLDER / "mysql.sock"
 RELAY_LOG = FOLDER / "logs/replay"
+INCOMPLETE = FOLDER / "incomplete"
+IN_USE, CLAIMED = RUNTIME / "restore-test.lock", RUNTIME / "restore-waiting.lock"
+"""Every action that works with the server holds the first lock. A restore test stops when the second is taken."""
 KEEP_S = 4 * 3600
+CLAIM_WAIT_S = 30
 OPTIONS = (
     "--skip-networking", "--loose-mysqlx=OFF", "--skip-log-bin", "--skip-replica-start", "--event-scheduler=OFF",
     "--gtid-mode=ON", "--enforce-gtid-consistency", "--partial-revokes=ON", "--server-id=99",
@@ -46,6 +51,26 @@ def create_folder() -> None:
     remove_scratch()
     FOLDER.mkdir(mode=0o700)
     shutil.chown(FOLDER, "mysql", "mysql")
+    INCOMPLETE.touch()
+
+
+@contextmanager
+def claim_scratch() -> Iterator[None]:
+    """Reserve the temporary server, after stopping a restore test. Raises ToolFailed if another restore keeps it."""
+    deadline = time.monotonic() + CLAIM_WAIT_S
+    while time.monotonic() < deadline:
+        with try_lock(CLAIMED) as is_held:
+            if is_held:
+                with hold_lock(IN_USE):
+                    yield
+                return
+        time.sleep(0.2)
+    raise ToolFailed("busy", "another restore or load is running")
+
+
+def is_claimed() -> bool:
+    with try_lock(CLAIMED) as is_free:
+        return not is_free
 
 
 def start_scratch(settings: Settings, *options: str) -> None:
@@ -71,28 +96,36 @@ def start_scratch(settings: Settings, *options: str) -> None:
 
 
 def expire_scratch() -> None:
-    """Remove a temporary server that nobody has used for KEEP_S, such as that of a command that was killed."""
-    with suppress(FileNotFoundError), suppress(pymysql.Error), Server(SCRATCH_SOCKET, 30) as server:
-        if time.time() - FOLDER.stat().st_mtime > KEEP_S and len(server.run("SHOW PROCESSLIST")) == 1:
+    """Remove what a killed command had begun to restore, and a temporary server that nobody has used for KEEP_S."""
+    with try_lock(IN_USE) as is_free, suppress(FileNotFoundError):
+        if is_free and (INCOMPLETE.exists() or (time.time() - FOLDER.stat().st_mtime > KEEP_S and not _has_clients())):
             remove_scratch()
+
+
+def _has_clients() -> bool:
+    with suppress(pymysql.Error), Server(SCRATCH_SOCKET, 30) as server:
+        return len(server.run("SHOW PROCESSLIST")) > 1
+    return False
 
 
 def restore_time(settings: Settings, snapshots: Sequence[Snapshot], at: float) -> str:
     """Start the temporary server with the data of the Unix time `at`, and return the name of the copy that it used."""
-    with remove_on_failure():
-        label, last = prepare_replay(settings, snapshots, at, lambda _group, _number, committed: committed <= at)
-        replay_logs(last)
+    label, last = prepare_replay(settings, snapshots, at, lambda _group, _number, committed: committed <= at)
+    replay_logs(last)
     shutil.rmtree(RELAY_LOG.parent)
     return label
 
 
 @contextmanager
-def remove_on_failure() -> Iterator[None]:
-    try:
-        yield
-    except BaseException:
-        remove_scratch()
-        raise
+def fill_scratch() -> Iterator[None]:
+    """Claim the temporary server for a block that creates it. It stays only if the block succeeds."""
+    with claim_scratch():
+        try:
+            yield
+        except BaseException:
+            remove_scratch()
+            raise
+        INCOMPLETE.unlink()
 
 
 def prepare_replay(

@@ -15,6 +15,8 @@ from playbooks.host.mysql.settings import PROGRAM, SOCKET, ToolFailed
 
 LONG_TASK_TIMEOUT_S = 14 * 86400
 """Practically unlimited, because the time of a copy grows with the data."""
+ENDS_WITH_CALLER = ("setpriv", "--pdeathsig=KILL")
+"""Before a command, this keeps it from outliving a caller that is killed."""
 
 
 class Server:
@@ -107,11 +109,17 @@ def stream_output(argv: Sequence[str], code: str, stdin: IO[bytes] | None = None
     with (
         tempfile.TemporaryFile() as errors,
         # With a pipe of this size, the program writes the next block while the caller works on one.
-        subprocess.Popen(argv, stdin=stdin, stdout=subprocess.PIPE, stderr=errors, pipesize=1 << 20) as process,
+        subprocess.Popen(
+            [*ENDS_WITH_CALLER, *argv], stdin=stdin, stdout=subprocess.PIPE, stderr=errors, pipesize=1 << 20
+        ) as process,
     ):
         assert process.stdout
-        while chunk := process.stdout.read(1 << 20):
-            yield chunk
+        try:
+            while chunk := process.stdout.read(1 << 20):
+                yield chunk
+        except BaseException:
+            process.kill()
+            raise
         if process.wait(LONG_TASK_TIMEOUT_S):
             errors.seek(0)
             raise ToolFailed(code, errors.read().decode(errors="replace").strip()[-600:])

@@ -81,6 +81,27 @@ def run_and_die(self, statement, *values):
 server.Server.run = run_and_die
 restore.put_back(own, {database!r})
 """
+KILL_DOWNLOAD = """
+import json, select, signal, subprocess
+options = json.dumps({"at": time.time(), "databases": []})
+command = subprocess.Popen(["govcloud-mysql", "compare", options], stdout=subprocess.DEVNULL)
+while not (found := subprocess.run(["pgrep", f"-P{command.pid}", "-f", "^restic.* restore "], stdout=-1).stdout):
+    assert command.poll() is None
+restic = os.pidfd_open(int(found))
+signal.pidfd_send_signal(restic, signal.SIGSTOP)  # so that it cannot end by finishing
+restore.scratch.CLAIM_WAIT_S = 1
+try:
+    restore.compare(own, time.time(), [])
+except settings.ToolFailed as error:
+    print(error.code)
+restore.scratch.expire_scratch()
+print(restore.scratch.FOLDER.exists())
+command.kill()
+command.wait()
+print("ended" if select.select([restic], [], [], 60)[0] else "orphaned")
+restore.scratch.expire_scratch()
+print(restore.scratch.FOLDER.exists())
+"""
 READ_LEFTOVERS = "SHOW DATABASES WHERE `Database` IN ('govcloud_loading', 'govcloud_swap')"
 
 
@@ -296,6 +317,11 @@ def test_a_put_back_that_differs_or_is_killed_leaves_one_whole_state(mysql: Mysq
         wait_for(lambda: not mysql.query_as_root(READ_LEFTOVERS))  # the agent may have begun first
         assert mysql.query(SHOP, *try_insert) == expected
     assert len(mysql.query_as_root("SHOW DATABASES LIKE 'govcloud_kept%'")) == 1
+
+
+def test_a_killed_download_leaves_no_process_and_no_files(mysql: MysqlHost) -> None:
+    """While it runs, neither a second restore nor the expiry touches its files."""
+    assert mysql.run_python(KILL_DOWNLOAD).split() == [b"busy", b"True", b"ended", b"False"]
 
 
 def test_a_real_restore_stops_a_restore_test(mysql: MysqlHost) -> None:
