@@ -31,6 +31,23 @@ from topology.derived.applications import list_needs_of_service
 SHARES_SCRATCH = True
 DUMP_FINDINGS = FINDINGS
 SCRATCH_CLIENT = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/var/lib/mysql/work/scratch/mysql.sock")
+PHASES = {
+    "download": Text("downloading the backup", "正在下载备份"),
+    "replay": Text("replaying binary logs", "正在重放二进制日志"),
+    "compare": Text("computing checksums", "正在计算校验和"),
+    "load": Text("loading rows", "正在载入数据"),
+}
+
+
+def describe_phase(host: str, progress: Mapping[str, Any] | str, seconds: float) -> Text:
+    """Return a progress line. A host sends only text between phases, and always if version 1.0 deployed it."""
+    if isinstance(progress, str):
+        return describe_progress(host, Text("MySQL", "MySQL"), progress, seconds)
+    en, zh = (f"{words} {progress['percent']}%" for words in PHASES[progress["phase"]])
+    if progress["left_s"] is not None:
+        minutes = max(1, round(progress["left_s"] / 60))
+        en, zh = f"{en}, about {minutes} min left in this step", f"{zh}，此步骤约剩 {minutes} 分钟"
+    return describe_progress(host, Text(en, zh), "", seconds)
 
 
 def run_action(service: RestoreService, host: str, action: str, content: Iterable[bytes] = (), **options: Any) -> Any:
@@ -49,7 +66,7 @@ def run_action(service: RestoreService, host: str, action: str, content: Iterabl
                 process.kill()
 
         Thread(target=write, daemon=True).start()
-        answer = read_answer(process, partial(describe_progress, host, Text("MySQL", "MySQL")), service.note)
+        answer = read_answer(process, partial(describe_phase, host), service.note)
     if failures:
         raise failures[0]
     if answer.get("error") == "dump":

@@ -30,7 +30,7 @@ def rehearse(settings: Settings, databases: list[str]) -> dict[str, Any]:
         backup.back_up(settings)
     with hold_lock(scratch.IN_USE), Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
         at, (certain, possible) = time.time(), _open_view(live)
-        ended, expected = time.time(), tables.survey_databases(live, databases)
+        ended, expected = time.time(), tables.survey_servers([live], databases, in_session=True)[0]
         live.run("COMMIT")
         # A copy must be from before the view, and the last logs from after it.
         snapshots = [one for one in backup.store_logs(settings) if not at <= one.at < ended]
@@ -86,7 +86,7 @@ def _replay_until_equal(
             name: {table: stats for table, stats in survey.items() if stats == expected[name].get(table)}
             for name, survey in found.items()
         }
-        if (found := tables.survey_databases(restored, list(expected), equal)) == expected:
+        if (found := tables.survey_servers([restored], list(expected), equal)[0]) == expected:
             break
     return found
 

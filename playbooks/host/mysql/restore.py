@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import sys
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict
 from typing import Any
 
@@ -13,6 +12,7 @@ from playbooks.host.mysql import accounts, backup, rehearsal, scratch, swap, tab
 from playbooks.host.mysql.dumps import load_dump
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.member import ask_agents
+from playbooks.host.mysql.progress import describe_phase
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import HOME, Database, Settings, ToolFailed, read_record, write_record
 
@@ -21,8 +21,8 @@ COMPARED = scratch.FOLDER / "compared.json"
 """The checksums that the operator was shown. A restore or load that did not finish has none."""
 
 
-def describe_progress(action: str) -> str:
-    return f"{action}, {shutil.disk_usage(HOME).used >> 20:,} MiB on the volume"
+def describe_progress(action: str) -> Document | str:
+    return describe_phase() or f"{action}, {shutil.disk_usage(HOME).used >> 20:,} MiB on the volume"
 
 
 def _is_serving(settings: Settings) -> bool:
@@ -63,10 +63,9 @@ def find_lost_history(settings: Settings) -> float | None:
 
 
 def _compare_servers(live: Server, restored: Server, names: list[str]) -> Document:
-    with ThreadPoolExecutor(1) as pool:
-        present = pool.submit(tables.survey_databases, live, names)
-        write_record(COMPARED, found := tables.survey_databases(restored, names))
-        return {"restored": found, "live": present.result()}
+    found, present = tables.survey_servers([restored, live], names)
+    write_record(COMPARED, found)
+    return {"restored": found, "live": present}
 
 
 def compare(settings: Settings, at: float, databases: list[str], table_to_replace: str = "") -> Document:

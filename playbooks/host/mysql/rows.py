@@ -8,20 +8,28 @@ from __future__ import annotations
 import json
 import re
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Sequence
 from decimal import Decimal
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from playbooks.host.mysql.server import Server, build_command, quote, stream_output
 
 BATCH_ROWS = 10_000
 """A transaction has about 1 MiB of SQL and at most these rows, because generated columns add to its size."""
-NUMBERS = {"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year"}
+PART_BYTES = 32 << 20
+INTEGERS = {"tinyint", "smallint", "mediumint", "int", "bigint"}
+NUMBERS = INTEGERS | {"decimal", "year"}
 FLOATS, TIMES = {"float", "double"}, {"date", "time", "datetime", "timestamp"}
 SHORT_STRINGS = {"char", "varchar", "binary", "varbinary", "tinytext", "text", "tinyblob", "blob", "bit"}
 READ_COLUMNS = """SELECT column_name, data_type, column_type, collation_name,
     REGEXP_SUBSTR(extra, '(STORED|VIRTUAL)(?= GENERATED)')
     FROM information_schema.columns WHERE table_schema = %s AND table_name = %s ORDER BY ordinal_position"""
+READ_LENGTHS = "SELECT table_name, data_length FROM information_schema.tables WHERE table_schema = %s"
+READ_KEY = """SELECT column_name FROM information_schema.statistics
+    WHERE table_schema = %s AND table_name = %s AND index_name = 'PRIMARY' AND seq_in_index = 1"""
+Checksum = tuple[int, int]
+"""The number of rows, and the sum of their digests."""
 
 
 class TableColumn(NamedTuple):
@@ -34,6 +42,58 @@ class TableColumn(NamedTuple):
     generated: str | None
 
 
+class TablePlan(NamedTuple):
+    """A table of about `size` bytes. Each row is selected by exactly one of the clauses `parts`."""
+
+    database: str
+    name: str
+    columns: list[TableColumn]
+    size: int
+    parts: list[str]
+
+    @property
+    def source(self) -> str:
+        return quote(self.database, self.name)
+
+
+def plan_tables(server: Server, database: str, tables: Sequence[str]) -> list[TablePlan]:
+    server.run("SET information_schema_stats_expiry = 0")
+    sizes = dict(server.run(READ_LENGTHS, database))
+    plans = (TablePlan(database, one, read_columns(server, database, one), sizes.get(one) or 1, [""]) for one in tables)
+    return [one._replace(parts=_split_table(server, one)) if one.size > PART_BYTES else one for one in plans]
+
+
+def _split_table(server: Server, plan: TablePlan) -> list[str]:
+    """Divide a table by an integer at the start of its primary key. Rows that are loaded in order fill their pages."""
+    kinds, name = (
+        {one.name: one.kind for one in plan.columns if not one.generated},
+        server.read_value(READ_KEY, plan.database, plan.name),
+    )
+    if kinds.get(name) not in INTEGERS or "FTS_DOC_ID" in kinds:  # InnoDB accepts that column only in rising order
+        return [""]
+    key, count = quote(name), plan.size // PART_BYTES + 1
+    ((low, high),) = server.run(_build_select(f"MIN({key}), MAX({key})", plan.source))
+    if low == high:
+        return [""]
+    cuts = sorted({low + (high - low) * step // count for step in range(1, count)})
+    inner = (f"WHERE {key} > {first} AND {key} <= {last}" for first, last in pairwise(cuts))
+    return [f"WHERE {key} <= {cuts[0]}", *inner, f"WHERE {key} > {cuts[-1]}"]
+
+
+def list_parts(plans: Sequence[TablePlan]) -> list[tuple[TablePlan, str]]:
+    """Return the largest parts first, so that the connections finish together."""
+    return [(plan, part) for plan in sorted(plans, key=lambda one: -one.size / len(one.parts)) for part in plan.parts]
+
+
+def add_checksums(parts: Sequence[tuple[TablePlan, str]], checksums: Sequence[Checksum]) -> dict[str, Checksum]:
+    """Return the checksum of each table, by its `source`, from those of its parts."""
+    totals: dict[str, Checksum] = {}
+    for (plan, _), (count, digest) in zip(parts, checksums, strict=True):
+        before = totals.get(plan.source, (0, 0))
+        totals[plan.source] = before[0] + count, before[1] + digest
+    return totals
+
+
 def read_columns(server: Server, database: str, table: str) -> list[TableColumn]:
     return [TableColumn(*row) for row in server.run(READ_COLUMNS, database, table)]
 
@@ -44,24 +104,21 @@ def may_depend_on_zone(columns: Sequence[TableColumn]) -> bool:
     return is_timed and any(one.generated == "STORED" for one in columns)
 
 
-def _build_select(value: str, table: str, limit: int | None) -> str:
-    # Without an index, the first rows are the same ones for every query.
-    return f"SELECT {value} FROM {table}" + (f" USE INDEX () LIMIT {limit}" if limit else "")  # noqa: S608 - quoted
+def _build_select(value: str, table: str, part: str = "") -> str:
+    return f"SELECT {value} FROM {table} {part}"  # noqa: S608 - quoted
 
 
-def compute_checksum(
-    server: Server, table: str, columns: Sequence[TableColumn], limit: int | None = None
-) -> tuple[int, str]:
-    """Return the number and the checksum of the rows of a table, whose name is quoted, or of its first `limit` rows.
+def compute_checksum(server: Server, table: str, columns: Sequence[TableColumn], part: str) -> Checksum:
+    """Return the checksum of a part of a table, whose name is quoted.
 
     CHECKSUM TABLE differs between two servers with the same JSON values.
     """
     values = ", ".join(_build_checked_value(one) for one in columns if one.generated != "VIRTUAL") or "''"
     digest = f"CAST(CONV(LEFT(SHA1(CONCAT_WS(_binary',', {values})), 15), 16, 10) AS UNSIGNED) AS digest"
     server.run("SET time_zone = '+00:00', sql_mode = ''")
-    digests = f"({_build_select(digest, table, limit)}) AS digests"
-    ((count, total),) = server.run(_build_select("COUNT(*), SUM(digest)", digests, None))
-    return count, str(total or 0)
+    digests = f"({_build_select(digest, table, part)}) AS digests"
+    ((count, total),) = server.run(_build_select("COUNT(*), SUM(digest)", digests))
+    return count, int(total or 0)
 
 
 def _build_checked_value(column: TableColumn) -> str:
@@ -113,11 +170,11 @@ def _expand_json(found: re.Match[bytes]) -> bytes:
 
 
 def read_batches(
-    server: Server, table: str, columns: Sequence[TableColumn], zone: str, limit: int | None
-) -> Iterator[bytes]:
-    """Yield a table's rows as lists for INSERT ... VALUES. MySQL's client reads many times faster than PyMySQL."""
+    server: Server, table: str, columns: Sequence[TableColumn], zone: str, part: str
+) -> Generator[tuple[int, bytes], None, None]:
+    """Yield counted lists of rows for INSERT ... VALUES. MySQL's client reads many times faster than PyMySQL."""
     values = ", ".join(f"IFNULL({_build_literal(one)}, 'NULL')" for one in columns) or "''"
-    query = _build_select(f"CONCAT('(', CONCAT_WS(',', {values}), ')')", table, limit)
+    query = _build_select(f"CONCAT('(', CONCAT_WS(',', {values}), ')')", table, part)
     options = ("--user=root", "--default-character-set=utf8mb4", "--max-allowed-packet=1G", "--quick", "--raw", "-BN")
     with tempfile.TemporaryFile() as script:
         # In hexadecimal, the client cannot take a part of a department's names for one of its own commands.
@@ -131,4 +188,5 @@ def read_batches(
                 *rows, rest = b"".join(pending).split(b"\n")
                 pending = [rest]
                 for start in range(0, len(rows), BATCH_ROWS):
-                    yield re.sub(rb"J(\w+)", _expand_json, b",".join(rows[start : start + BATCH_ROWS]))
+                    text = b",".join(batch := rows[start : start + BATCH_ROWS])
+                    yield len(batch), re.sub(rb"J(\w+)", _expand_json, text) if b"J" in text else text

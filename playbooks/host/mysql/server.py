@@ -25,6 +25,7 @@ class Server:
     def __init__(self, socket: Path = SOCKET, timeout: float | None = None, user: str = "root") -> None:
         self.socket, self._timeout, self._user = socket, timeout, user
         self._connection: Any = None
+        self._is_aborted = False
 
     def __enter__(self) -> Self:
         return self
@@ -43,12 +44,25 @@ class Server:
                 # The server would keep a connection that waits for a lock after this side has given up.
                 init_command=f"SET lock_wait_timeout = {self._timeout:.0f}" if self._timeout else None,
             )
+        if self._is_aborted:
+            raise pymysql.InterfaceError("the session was aborted")
         with self._connection.cursor() as cursor:
             cursor.execute(statement, values or None)
             return list(cursor.fetchall())
 
     def read_value(self, statement: str, *values: Any) -> Any:
         return next((row[0] for row in self.run(statement, *values)), None)
+
+    def copy(self) -> Server:
+        """Return another session of the same account."""
+        return Server(self.socket, self._timeout, self._user)
+
+    def abort(self) -> None:
+        """End the statement that another thread is running, and refuse further ones. A disconnect would not end it."""
+        self._is_aborted = True
+        if connection := self._connection:
+            with suppress(pymysql.Error), Server(self.socket, 30) as other:
+                other.run("KILL %s", connection.thread_id())
 
     def close(self) -> None:
         if self._connection:

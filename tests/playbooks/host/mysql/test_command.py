@@ -12,6 +12,7 @@ import pymysql
 import pytest
 from pymysql.constants import ER
 
+from operations.restore.mysql import describe_phase
 from playbooks.host.mysql import scratch
 from playbooks.host.mysql.settings import DIVERGED, PROGRAM, SETTINGS, SOCKET, ToolFailed
 from playbooks.host.mysql.tables import PROGRAMS
@@ -101,6 +102,36 @@ command.wait()
 print("ended" if select.select([restic], [], [], 60)[0] else "orphaned")
 restore.scratch.expire_scratch()
 print(restore.scratch.FOLDER.exists())
+"""
+PUT_BACK_IN_PARTS = """
+import json, threading
+from playbooks.host.mysql import rows, workers
+rows.PART_BYTES, workers.LAG_CHECK_S, workers.MAX_LAG_S = 4096, 0, {max_lag}
+run, both, writing, seen = server.Server.run, threading.Event(), [], []
+def run_together(self, statement, *values):
+    if isinstance(statement, bytes):
+        writing.append(self)
+        both.set() if len(writing) > 1 else both.wait(0.05 if workers.MAX_LAG_S < 0 else 60)
+        seen.append(restore.describe_progress(""))
+        writing.remove(self)
+    return run(self, statement, *values)
+server.Server.run = run_together
+restore.put_back(own, {database!r})
+print(json.dumps([both.is_set(), seen]))
+"""
+DROP_CONNECTION = f"""
+from playbooks.host.mysql import command
+(reader, writer), run, command.PROGRESS_INTERVAL_S = os.pipe(), server.Server.run, 0.2
+output = os.dup(1)
+os.dup2(writer, 1)
+def run_for_ever(self, statement, *values):
+    if isinstance(statement, bytes):
+        os.dup2(writer, reader)  # nobody reads the progress any more
+        os.write(output, b"dropped")
+        run(self, "DO BENCHMARK(1e12, SHA1(RAND()))")
+    return run(self, statement, *values)
+server.Server.run = run_for_ever
+command.main(["put-back", '{{"database": "{SHOP}"}}'])
 """
 READ_LEFTOVERS = "SHOW DATABASES WHERE `Database` IN ('govcloud_loading', 'govcloud_swap')"
 
@@ -311,12 +342,36 @@ def test_a_put_back_that_differs_or_is_killed_leaves_one_whole_state(mysql: Mysq
     assert mysql.query(SHOP, *try_insert) == old
     mysql.query_scratch(SHOP, "UPDATE notes SET id = 1")
 
+    assert mysql.run_python(DROP_CONNECTION, check=False) == b"dropped"
+    wait_for(lambda: "BENCHMARK" not in str(mysql.query_as_root("SHOW PROCESSLIST")))
+    assert (mysql.query_as_root(READ_LEFTOVERS), mysql.query(SHOP, *try_insert)) == ([], old)
+
     for word, expected in (("INSERT `notes`", old), ("DROP TRIGGER", old), ("RENAME TABLE", new)):
         assert mysql.run_python(KILL_PUT_BACK.format(word=word, database=SHOP), check=False) == b"killed"
         mysql.run_python("restore.swap.recover_put_back()")
         wait_for(lambda: not mysql.query_as_root(READ_LEFTOVERS))  # the agent may have begun first
         assert mysql.query(SHOP, *try_insert) == expected
     assert len(mysql.query_as_root("SHOW DATABASES LIKE 'govcloud_kept%'")) == 1
+
+
+def test_tables_are_loaded_in_parts_at_once_unless_a_member_lags(mysql: MysqlHost) -> None:
+    """Every cut of `dense` falls on rows, and the keys of `wide` span their type. The comparison used whole tables."""
+    mysql.query(
+        SHOP,
+        "CREATE TABLE dense (id int, n int, PRIMARY KEY (id, n))",
+        f"INSERT dense VALUES {', '.join(str(divmod(one, 3)) for one in range(-60, 60))}",
+        "CREATE TABLE wide (id bigint unsigned PRIMARY KEY)",
+        f"INSERT wide VALUES (0), ({2**63}), ({2**64 - 1})",
+    )
+    before = read_database(mysql, SHOP)
+    mysql.run_action("compare", at=time.time(), databases=[SHOP])
+
+    for max_lag, expected in ((3, True), (-1, False)):
+        mysql.query(SHOP, "DROP TABLE dense, wide")
+        overlapped, progress = json.loads(mysql.run_python(PUT_BACK_IN_PARTS.format(max_lag=max_lag, database=SHOP)))
+        assert (overlapped, len(progress), read_database(mysql, SHOP)) == (expected, 8, before)
+    first, last = (describe_phase("host", progress[index], 1).en for index in (0, -1))
+    assert ("rows 0% (" in first, "min left" in last) == (True, True)
 
 
 def test_a_killed_download_leaves_no_process_and_no_files(mysql: MysqlHost) -> None:
