@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
+from pathlib import Path
 from threading import Lock
 from typing import Any
 
@@ -40,6 +42,18 @@ def track_phase(name: str, total: float, measure: Callable[[], float] | None = N
         yield phase
     finally:
         _phases.remove(phase)
+
+
+def track_download(size: int) -> AbstractContextManager[RestorePhase]:
+    """Follow the main thread's child. restic 0.14 reports no progress, and allocates its files before it fills them."""
+    return track_phase("download", size, _count_written_bytes)
+
+
+def _count_written_bytes() -> int:
+    with suppress(OSError, IndexError):  # it has not started, or has ended
+        child = Path(f"/proc/self/task/{os.getpid()}/children").read_text(encoding="ascii").split()[0]
+        return int(Path(f"/proc/{child}/io").read_bytes().partition(b"wchar:")[2].split()[0])
+    return 0
 
 
 def describe_phase() -> dict[str, Any] | None:

@@ -61,7 +61,7 @@ def _open_view(live: Server) -> tuple[str, str]:
 def _prepare_stops(
     settings: Settings, snapshots: Sequence[backup.Snapshot], at: float, certain: Intervals, possible: Intervals
 ) -> tuple[str, list[str]]:
-    """Return the name of the copy, and the GTIDs that may be the view's last, in the order of their commits."""
+    """Restore what the view certainly sees. Return the copy's name, and the GTIDs that may be its last, in order."""
     stops = [""]
 
     def is_wanted(group: str, number: int, _committed: float) -> bool:
@@ -72,7 +72,9 @@ def _prepare_stops(
         stops.append(f"{group}:{number}")
         return True
 
-    return scratch.prepare_replay(settings, snapshots, at, is_wanted)[0], stops
+    label, plan = scratch.prepare_replay(settings, snapshots, at, is_wanted)
+    scratch.replay_logs(stops[0], plan.transactions)
+    return label, stops
 
 
 def _replay_until_equal(
@@ -81,7 +83,7 @@ def _replay_until_equal(
     """Return each table's checksum at the first stop at which it is as expected, or else at the last one."""
     found: dict[str, tables.Survey] = {}
     for stop in stops:
-        scratch.replay_logs(stop)
+        scratch.replay_logs(stop, 1)
         equal = {
             name: {table: stats for table, stats in survey.items() if stats == expected[name].get(table)}
             for name, survey in found.items()

@@ -74,7 +74,8 @@ def compare(settings: Settings, at: float, databases: list[str], table_to_replac
         snapshots = backup.Repository(settings).list_snapshots()
         if not any(one.kind == backup.LOGS and one.at >= at for one in snapshots):
             snapshots = backup.store_logs(settings)
-        label = scratch.restore_time(settings, snapshots, at)
+        others = {one.name for one in settings.databases}.difference(databases)
+        label = scratch.restore_time(settings, snapshots, at, others)
         for database in databases:
             tables.require_no_foreign_keys(live, restored, database, table_to_replace)
         return {"backup": label, **_compare_servers(live, restored, databases)}

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import shutil
-import struct
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from uuid import UUID
 
 import pymysql
 
 from playbooks.host.files import hold_lock, try_lock
 from playbooks.host.mysql.backup import Repository, Snapshot, choose_snapshots, require_room
+from playbooks.host.mysql.binary_logs import ReplayPlan, download_logs, truncate_logs
+from playbooks.host.mysql.gtids import count_gtids
 from playbooks.host.mysql.other_engines import build_engine_option, restore_other_engines
-from playbooks.host.mysql.server import Server, build_command, run_program
+from playbooks.host.mysql.progress import track_download, track_phase
+from playbooks.host.mysql.server import Server, build_command, quote, run_program
 from playbooks.host.mysql.settings import DATA, DIVERGED, PROGRAM, RUNTIME, SOCKET, WORK, Settings, ToolFailed
 
 UNIT = "govcloud-mysql-scratch.service"
@@ -35,8 +36,8 @@ OPTIONS = (
     "--max-allowed-packet=1G", "--character-set-server=utf8mb4", "--collation-server=utf8mb4_0900_ai_ci",
     "--restrict-fk-on-non-standard-key=OFF",
 )  # fmt: skip
-EVENT_HEADER, GTID_BODY = struct.Struct("<IBIIIH"), struct.Struct("<x16sq17x7s7s")
-GTID_EVENT, HAS_ORIGINAL = 33, 0x80
+READ_LINKED = """SELECT constraint_schema, unique_constraint_schema FROM information_schema.referential_constraints
+    WHERE BINARY constraint_schema <> BINARY unique_constraint_schema"""
 READ_REPLAY = """SELECT service_state, last_error_message FROM performance_schema.replication_applier_status_by_worker
     WHERE channel_name = ''"""
 
@@ -108,10 +109,22 @@ def _has_clients() -> bool:
     return False
 
 
-def restore_time(settings: Settings, snapshots: Sequence[Snapshot], at: float) -> str:
-    """Start the temporary server with the data of the Unix time `at`, and return the name of the copy that it used."""
-    label, last = prepare_replay(settings, snapshots, at, lambda _group, _number, committed: committed <= at)
-    replay_logs(last)
+def restore_time(settings: Settings, snapshots: Sequence[Snapshot], at: float, others: Collection[str] = ()) -> str:
+    """Start the temporary server with the data of the Unix time `at`, and return the name of the copy that it used.
+
+    It lacks those of the databases `others` on which the rest cannot depend.
+    """
+    label, plan = prepare_replay(settings, snapshots, at, lambda _group, _number, committed: committed <= at, others)
+    with Server(SCRATCH_SOCKET) as server:
+        # The rows that a foreign key's cascade changes are not logged.
+        linked = {name for pair in server.run(READ_LINKED) for name in pair}
+        if server.run("XA RECOVER"):  # it could lock their tables
+            plan.unnamed.clear()
+        if skipped := [quote(name) for name in plan.unnamed - linked]:
+            server.run(f"CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = ({', '.join(skipped)}) FOR CHANNEL ''")
+        replay_logs(plan.last, plan.transactions)
+        for name in skipped:  # after --keep, their outdated rows would pass for restored ones
+            server.run(f"DROP DATABASE IF EXISTS {name}")
     shutil.rmtree(RELAY_LOG.parent)
     return label
 
@@ -129,66 +142,50 @@ def fill_scratch() -> Iterator[None]:
 
 
 def prepare_replay(
-    settings: Settings, snapshots: Sequence[Snapshot], at: float, is_wanted: Callable[[str, int, float], bool]
-) -> tuple[str, str]:
-    """Start the temporary server on a copy from before `at`. Return its name, and the last wanted GTID of the logs."""
+    settings: Settings,
+    snapshots: Sequence[Snapshot],
+    at: float,
+    is_wanted: Callable[[str, int, float], bool],
+    others: Collection[str] = (),
+) -> tuple[str, ReplayPlan]:
+    """Start the temporary server on a copy from before `at`. Return its name, and the wanted part of the logs."""
     if (chosen := choose_snapshots(snapshots, at)) is None:
         raise ToolFailed("time", "no backup covers this time")
     create_folder()
-    # Earlier releases did not record the size of the logs.
-    require_room(sum(one.size or sum(path.stat().st_size for path in DATA.glob("binlog.*")) for one in chosen))
+    require_room(chosen[0].size)
     repository, files, download = Repository(settings), list[Path](), RELAY_LOG.with_name("download")
-    repository.run("restore", "--no-lock", chosen[0].id, f"--target={SCRATCH_DATA}")
+    with track_download(chosen[0].size):
+        repository.run("restore", "--no-lock", chosen[0].id, f"--target={SCRATCH_DATA}")
     for logs in chosen[1:]:  # they may overlap, because the server skips a transaction that it has
-        repository.run("restore", "--no-lock", logs.id, f"--target={download}")
-        for path in sorted(download.iterdir(), key=lambda path: int(path.suffix[1:])):
+        for path in download_logs(repository, logs, chosen[0], download):
             files.append(path.rename(RELAY_LOG.with_suffix(f".{len(files) + 1:06}")))
-    wanted, last = truncate_logs(files, is_wanted)
-    for path in files[len(wanted) :]:
+    plan = truncate_logs(files, is_wanted, others)
+    for path in files[len(plan.files) :]:
         path.unlink()
-    RELAY_LOG.with_suffix(".index").write_text("".join(f"{path}\n" for path in wanted), encoding="utf-8")
+    RELAY_LOG.with_suffix(".index").write_text("".join(f"{path}\n" for path in plan.files), encoding="utf-8")
     run_program(["chown", "--recursive", "mysql:", str(FOLDER)], "scratch")
     start_scratch(settings, f"--relay-log={RELAY_LOG}", build_engine_option(SCRATCH_DATA))
     with Server(SCRATCH_SOCKET) as server:
+        server.run("ALTER INSTANCE DISABLE INNODB REDO_LOG")  # this server never restarts
         restore_other_engines(server, SCRATCH_DATA)
         server.run(
             "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'none', RELAY_LOG_FILE = %s, RELAY_LOG_POS = 4 FOR CHANNEL ''",
             str(files[0]),
         )
-    return chosen[0].id[:8], last
+    return chosen[0].id[:8], plan
 
 
-def replay_logs(last: str) -> None:
+def replay_logs(last: str, transactions: int) -> None:
     """Apply the logs up to a GTID as if a source had sent them, which is many times faster than mysqlbinlog's SQL."""
     is_applied = "SELECT GTID_SUBSET(%s, @@gtid_executed)"
-    with Server(SCRATCH_SOCKET) as server:
+    with Server(SCRATCH_SOCKET) as server, track_phase("replay", transactions) as phase:
         if server.read_value(is_applied, last):
             return
+        before = count_gtids(server.read_value("SELECT @@gtid_executed"))
         server.run("START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = %s FOR CHANNEL ''", last)
         while server.read_value("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 1)", last):
+            phase.done = count_gtids(server.read_value("SELECT @@gtid_executed")) - before
             ((state, error),) = server.run(READ_REPLAY)
             if state != "ON" and not server.read_value(is_applied, last):
                 raise ToolFailed("replay", f"the binary logs cannot be applied: {error[:300]}")
         server.run("STOP REPLICA FOR CHANNEL ''")
-
-
-def truncate_logs(files: Sequence[Path], is_wanted: Callable[[str, int, float], bool]) -> tuple[list[Path], str]:
-    """Cut binary logs off before the first unwanted transaction. Return the files that remain, and their last GTID.
-
-    `is_wanted` gets a transaction's group, number and commit time. MySQL's own tools count only whole seconds.
-    """
-    last = ""
-    for index, path in enumerate(files):
-        with path.open("r+b") as file:
-            position = file.seek(4)
-            while header := file.read(EVENT_HEADER.size):
-                _, kind, _, size, _, _ = EVENT_HEADER.unpack(header)
-                if kind == GTID_EVENT:
-                    source, number, stamp, original = GTID_BODY.unpack(file.read(GTID_BODY.size))
-                    microseconds = int.from_bytes(original if stamp[-1] & HAS_ORIGINAL else stamp, "little")
-                    if not is_wanted(group := str(UUID(bytes=source)), number, microseconds / 1e6):
-                        file.truncate(position)
-                        return list(files[: index + 1]), last
-                    last = f"{group}:{number}"
-                position = file.seek(position + size)
-    return list(files), last

@@ -57,6 +57,17 @@ def run_slowly(self, statement, *values):
 server.Server.run = run_slowly
 print(json.dumps(rehearsal.rehearse(own, [{SHOP!r}])))
 """
+STORE_COPY = "backup.BASE_WANTED.touch(); backup.back_up(own)"
+RESTORE_WITH_CHOSEN_LOGS = f"""
+import dataclasses
+from playbooks.host.mysql import binary_logs
+binary_logs.SMALL_LOGS_BYTES = 0
+def download(repository, logs, base, folder):
+    print(len(files := binary_logs.download_logs(repository, logs, dataclasses.replace(base, at=1e12), folder)))
+    return files
+restore.scratch.download_logs = download
+restore.compare(own, time.time(), [{SHOP!r}])
+"""
 LIST_SNAPSHOTS = "print(backup.Repository(own).run('snapshots', '--json').decode())"
 
 
@@ -198,3 +209,43 @@ def test_a_table_above_the_transaction_limit_is_put_back(mysql: MysqlHost) -> No
     restore_shop(mysql)
 
     assert mysql.query(SHOP, read) == before
+
+
+def test_a_restore_skips_old_logs_and_a_neighbour_s_rows_unless_it_depends_on_them(mysql: MysqlHost) -> None:
+    """The copy's time is made wrong, so only GTIDs find the first log. Replaying the update of row 9 would fail."""
+    create, read = "CREATE TABLE {} (id int PRIMARY KEY)", "SELECT id FROM {} ORDER BY id"
+    mysql.query(SHOP, create.format("own"))
+    mysql.query(NEIGHBOUR, create.format("moved"), create.format("other"))
+    mysql.run_python(STORE_COPY)
+    mysql.query(NEIGHBOUR, "INSERT moved VALUES (1)")
+    mysql.query_as_root("FLUSH BINARY LOGS", f"RENAME TABLE {NEIGHBOUR}.moved TO {SHOP}.moved")
+
+    assert 2 <= int(mysql.run_python(RESTORE_WITH_CHOSEN_LOGS)) <= 3 < len(mysql.query_as_root("SHOW BINARY LOGS")) - 1
+    assert mysql.query_scratch(SHOP, read.format("moved")) == [(1,)]
+
+    mysql.run_python(STORE_COPY)
+    mysql.query_as_root("SET sql_log_bin = OFF", f"INSERT {NEIGHBOUR}.other VALUES (9)")
+    both = ("UPDATE other SET id = 2", "SAVEPOINT one", f"INSERT {SHOP}.own SELECT * FROM other")
+    mysql.query_as_root(f"USE {NEIGHBOUR}", "BEGIN", *both, "COMMIT", "DELETE FROM other")
+    try:
+        mysql.run_python(RESTORE_WITH_CHOSEN_LOGS)
+    finally:
+        mysql.run_python(STORE_COPY)  # so that later restores do not need these logs
+
+    assert mysql.query_scratch(SHOP, read.format("own")) == [(2,)]
+    assert (NEIGHBOUR,) not in mysql.query_scratch(SHOP, "SHOW DATABASES")
+
+
+def test_a_cascade_from_a_neighbour_s_table_is_replayed(mysql: MysqlHost) -> None:
+    """The logs have only the neighbour's row."""
+    mysql.query(NEIGHBOUR, "CREATE TABLE parent (id int PRIMARY KEY)", "INSERT parent VALUES (1), (2)")
+    link = f"FOREIGN KEY (id) REFERENCES {NEIGHBOUR}.parent (id) ON DELETE CASCADE"
+    mysql.query_as_root(
+        f"USE {SHOP}", f"CREATE TABLE child (id int PRIMARY KEY, {link})", "INSERT child VALUES (1), (2)"
+    )
+    mysql.run_python(STORE_COPY)
+    mysql.query(NEIGHBOUR, "DELETE FROM parent WHERE id = 1")
+
+    mysql.run_python(RESTORE_WITH_CHOSEN_LOGS)
+
+    assert mysql.query_scratch(SHOP, "TABLE child") == [(2,)]
