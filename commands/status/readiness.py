@@ -6,6 +6,7 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from commands.durations import format_duration
 from commands.status.health import WIDTH
 from govcloud.console import Console, Table
 from govcloud.errors import WrongUsage
@@ -26,6 +27,16 @@ _VERDICT_BY_EXIT_CODE = {
     5: Text("UNKNOWN whether it could recover", "无法确定能否恢复"),
 }
 _COLUMNS = (Text("check", "检查项"), Text("result", "结果"), Text("requirement", "要求"))
+_TIME_TITLE = Text("\nPredicted restore times, from the last restore tests", "\n预计恢复用时（依据最近的恢复测试）")
+_TIME_COLUMNS = (
+    Text("application", "应用"),
+    Text("restore and compare", "恢复并比对"),
+    Text("put back", "回写"),
+    Text("files", "文件"),
+    Text("RTO", "RTO"),
+    Text("within RTO", "满足 RTO"),
+)
+_WITHIN_RTO = {True: Text("yes", "是"), False: Text("NO", "否"), None: _LABELS["unknown"]}
 _SCOPE = Text(
     "\nThis result holds for this machine. Run the check on the machine at the DR site too.",
     "\n此结果仅针对本机。请同时在灾备中心的机器上执行本检查。",
@@ -66,8 +77,31 @@ def print_readiness(console: Console, report: ReadinessReport) -> int:
     rows = ((one.check.name, _LABELS[one.verdict], one.check.requirement) for one in report.results)
     console.print_table(Table(_COLUMNS, tuple(rows), NOTHING, WIDTH))
     _print_problems(console, report)
+    _print_restore_times(console, report)
     console.say(_SCOPE)
     return report.exit_code
+
+
+def _print_restore_times(console: Console, report: ReadinessReport) -> None:
+    rows = tuple(
+        (
+            one.application,
+            _format_seconds(one.compare_s),
+            _format_seconds(one.put_back_s),
+            _LABELS["unknown"] if one.has_files else "-",
+            "-" if one.rto_s is None else _format_seconds(one.rto_s),
+            _WITHIN_RTO[one.is_within_rto],
+        )
+        for one in report.restore_times
+    )
+    if rows:
+        console.print_table(Table(_TIME_COLUMNS, rows, _TIME_TITLE, WIDTH))
+
+
+def _format_seconds(seconds: float | None) -> Text | str:
+    if seconds is None:
+        return _LABELS["unknown"]
+    return format_duration(seconds) if seconds < 3600 else f"{seconds // 3600:.0f}h{seconds % 3600 // 60:02.0f}m"
 
 
 def _print_problems(console: Console, report: ReadinessReport) -> None:

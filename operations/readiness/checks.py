@@ -11,6 +11,7 @@ from govcloud.text import Text
 from health.verdicts import Verdict, combine_verdicts, exit_code_for
 from operations.readiness import access, data, routine
 from operations.readiness.evidence import ReadinessProblem, RecoveryEvidence
+from operations.readiness.restore_times import RestorePrediction, predict_restores
 
 
 class ReadinessCheck(NamedTuple):
@@ -59,6 +60,7 @@ class ReadinessReport:
 
     cloud: str
     results: tuple[ReadinessResult, ...]
+    restore_times: tuple[RestorePrediction, ...] = ()
 
     @property
     def exit_code(self) -> int:
@@ -76,11 +78,18 @@ class ReadinessReport:
             }
             for result in self.results
         }
-        return {"ok": not self.exit_code, "exit_code": self.exit_code, "cloud": self.cloud, "checks": checks}
+        return {
+            "ok": not self.exit_code,
+            "exit_code": self.exit_code,
+            "cloud": self.cloud,
+            "checks": checks,
+            "restore_times": [one.document() for one in self.restore_times],
+        }
 
 
 def judge_readiness(evidence: RecoveryEvidence) -> ReadinessReport:
-    return ReadinessReport(evidence.workspace.cloud.name, tuple(run_check(check, evidence) for check in CHECKS))
+    results = tuple(run_check(check, evidence) for check in CHECKS)
+    return ReadinessReport(evidence.workspace.cloud.name, results, predict_restores(evidence))
 
 
 def run_check(check: ReadinessCheck, evidence: RecoveryEvidence) -> ReadinessResult:

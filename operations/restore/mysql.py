@@ -217,4 +217,5 @@ def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
 def _describe_copy(host: str, result: Mapping[str, Any], at: datetime, began: float) -> RestoredCopy:
     tables = compare_tables({name: {} for name in result["live"]} | result["restored"], result["live"])
     loaded = next(iter(result.get("loaded", {}).values()), None)  # the same for all databases
-    return RestoredCopy(host, result["backup"], at.isoformat(), round(time.monotonic() - began, 1), tables, loaded)
+    seconds = round(time.monotonic() - began, 1)
+    return RestoredCopy(host, result["backup"], at.isoformat(), seconds, tables, loaded, result.get("predictions", {}))

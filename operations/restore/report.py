@@ -37,6 +37,8 @@ class RestoredCopy:
     """A database restored from one backup repository, and how its tables compare with the live ones.
 
     `loaded` says how much of it a rehearsal test-loaded on the primary: "database" (everything) or "sample".
+    `load_seconds` is the time of that load. A copy of several databases instead has `predictions`: the `compare_s` and
+    `put_back_s` of each, if it were restored alone.
     """
 
     repository: str
@@ -45,6 +47,8 @@ class RestoredCopy:
     seconds: float
     tables: list[TableComparison]
     loaded: str | None = None
+    predictions: dict[str, dict[str, float]] = field(default_factory=dict)
+    load_seconds: float | None = None
 
 
 @dataclass(kw_only=True)

@@ -25,22 +25,25 @@ ATTEMPTS_PER_TRANSACTION = 50
 
 
 def rehearse(settings: Settings, databases: list[str]) -> dict[str, Any]:
-    """Return the checksums of the live and the restored databases, and how much of each was loaded."""
+    """Return the checksums of the live and the restored databases, how much was loaded, and predicted times."""
     if not backup.read_base_time():
         backup.back_up(settings)
     with hold_lock(scratch.IN_USE), Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
         at, (certain, possible) = time.time(), _open_view(live)
         ended, expected = time.time(), tables.survey_servers([live], databases, in_session=True)[0]
         live.run("COMMIT")
+        began = time.monotonic()
         # A copy must be from before the view, and the last logs from after it.
         snapshots = [one for one in backup.store_logs(settings) if not at <= one.at < ended]
         try:
             label, stops = _prepare_stops(settings, snapshots, at, parse_gtids(certain), parse_gtids(possible))
+            restore_s, began = time.monotonic() - began, time.monotonic()
             found = _replay_until_equal(restored, stops, expected)
-            loaded = _try_loads(settings, live, restored, found) if found == expected else {}
+            scan_s = time.monotonic() - began
+            loads = _try_loads(settings, live, restored, found, restore_s, scan_s) if found == expected else {}
         finally:
             scratch.remove_scratch()
-    return {"backup": label, "at": at, "restored": found, "live": expected, "loaded": loaded}
+    return {"backup": label, "at": at, "restored": found, "live": expected, "loaded": {}, **loads}
 
 
 def _open_view(live: Server) -> tuple[str, str]:
@@ -93,9 +96,22 @@ def _replay_until_equal(
     return found
 
 
-def _try_loads(settings: Settings, live: Server, restored: Server, found: dict[str, tables.Survey]) -> dict[str, str]:
+def _try_loads(
+    settings: Settings, live: Server, restored: Server, found: dict[str, tables.Survey], restore_s: float, scan_s: float
+) -> dict[str, Any]:
+    """Return how much of each database was `loaded`, and the `predictions` for a restore of it alone."""
     databases, sizes = [one for one in settings.databases if found.get(one.name)], read_sizes(restored)
-    share = MAX_LOAD_BYTES / max(MAX_LOAD_BYTES, sum(sizes.get(one.name, 0) for one in databases))
+    total = max(1, sum(sizes.get(one.name, 0) for one in databases))
+    share, copy_s, load_s, predictions = min(1, MAX_LOAD_BYTES / total), 0.0, {}, {}
     for database in databases:
-        tables.rehearse_replacement(live, restored, database, found[database.name], share)
-    return {one.name: "database" if share == 1 else "sample" for one in databases}
+        began = time.monotonic()
+        copy_s += tables.rehearse_replacement(live, restored, database, found[database.name], share)
+        load_s[database.name] = time.monotonic() - began
+    for name, seconds in load_s.items():
+        # The remaining rows go at the rate of all samples, because that of a small database is mostly overhead.
+        weight = sizes.get(name, 0) / total
+        predictions[name] = {
+            "compare_s": round(restore_s + 2 * scan_s * weight, 1),  # both copies share this host
+            "put_back_s": round(seconds + copy_s * (1 / share - 1) * weight, 1),
+        }
+    return {"loaded": dict.fromkeys(load_s, "database" if share == 1 else "sample"), "predictions": predictions}

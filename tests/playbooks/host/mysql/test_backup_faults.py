@@ -177,6 +177,7 @@ def test_the_restore_test_passes_beside_writers_and_a_locked_table(mysql: MysqlH
     assert [one.result() for one in writers] == [None] * 3
     assert result["restored"] == result["live"]
     assert result["loaded"] == {SHOP: "sample"}
+    assert set(result["predictions"][SHOP]) == {"compare_s", "put_back_s"}
 
 
 def test_the_restore_test_fails_if_a_put_back_would(mysql: MysqlHost) -> None:
