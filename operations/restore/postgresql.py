@@ -6,7 +6,7 @@ import shlex
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any
@@ -56,6 +56,7 @@ def compare_databases(
     began, primary = time.monotonic(), service.find_primary()
     if primary is None and request.put_back:
         raise build_no_primary_error(service)
+    request = replace(request, database=database)
     scratch = _open_first_scratch_copy(service, request, _flush_wal(service, primary) if primary else None, stack)
     service.note(Text("comparing with the live data", "正在与现网数据比对"))
     wanted = database, request.table
@@ -90,7 +91,11 @@ def _open_first_scratch_copy(
         if failed:
             service.note(Text(failed.say("en"), failed.say("zh")))
         try:
-            return stack.enter_context(open_scratch_copy(service, host, backups, request.at, head, keep=request.keep))
+            return stack.enter_context(
+                open_scratch_copy(
+                    service, host, backups, request.at, head, keep=request.keep, database=request.database
+                )
+            )
         except (OutsideFailed, InputInvalid) as error:
             failed = error
     assert failed

@@ -52,11 +52,12 @@ def open_scratch_copy(
     *,
     keep: bool = False,
     pauses: bool = False,
+    database: str = "",
 ) -> Iterator[ScratchCopy]:
     """Yield a temporary PostgreSQL instance restored to the time `at`, reusing one that --keep left running.
 
     Without `at`, all archived WAL is replayed. With `pauses`, the instance stays in recovery for
-    `advance_scratch_copy`. Raises OutsideFailed or InputInvalid.
+    `advance_scratch_copy`. With `database`, no other one is usable. Raises OutsideFailed or InputInvalid.
     """
     latest = at or datetime.now(UTC)
     backup = choose_backup(host, backups, latest, head)
@@ -66,8 +67,9 @@ def open_scratch_copy(
         "segment": head.segment if head else "",
         "target_timeline": choose_target_timeline(backup, head),
         "pauses": pauses,
+        "database": database,
     }
-    name = sha256(f"{service.name} {latest.isoformat()}".encode()).hexdigest()[:12]
+    name = sha256(f"{service.name} {latest.isoformat()}{database}".encode()).hexdigest()[:12]
     unit, ended, ready = f"govcloud-scratch@{name}", Event(), False
     renewing = Thread(target=_keep_renewing_lease, args=(service, host, name, ended), daemon=True)
     try:

@@ -26,6 +26,12 @@ from playbooks.host.backup.restore_process import (
     run_while_progressing,
 )
 from playbooks.host.backup.restore_replay import find_replayed_segment, replay_wal
+from playbooks.host.backup.restore_selection import (
+    find_omitted_sources,
+    find_replayed_drop,
+    mark_omitted,
+    measure_other_databases,
+)
 from playbooks.host.backup.restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
 from playbooks.host.files import replace_text
 from playbooks.host.paths import PROGRAMS
@@ -167,15 +173,45 @@ def serve(name: str) -> None:
 def build(folder: Path) -> None:
     request = json.loads((folder / "order").read_text())
     try:
-        for phase, step in (("waiting", await_wal), ("restoring", unpack), ("replaying", replay)):
-            write_json(folder / "state", {"phase": phase})
-            step(folder, request)
+        await_wal(folder, request)
+        restore_requested(folder, request)
         write_json(folder / "state", {"phase": "ready"})
         while request.get("pauses"):
             replay(folder, request | {"at": await_next_target(folder)})
             write_json(folder / "state", {"phase": "ready"})
     except (Failed, OSError) as failed:
         write_json(folder / "state", {"phase": "failed", "error": str(failed)})
+
+
+def restore_requested(folder: Path, request: dict[str, Any]) -> None:
+    """Restore the requested database, or else all. Start again if the replay needed an omitted one, or dropped it."""
+    (folder / "pgbackrest.conf").write_text(
+        f"[global]\nrepo1-path={read_repository_path()}\nlog-level-file=off\nlock-path={folder}\n"
+        + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in request["stanzas"])
+    )
+    server, data, omitted = Server(str(folder)), folder / "data", dict[str, int]()
+    if database := request.get("database", ""):
+        manifest = f"backup/{request['stanza']}/{request['label']}/backup.manifest"
+        omitted = measure_other_databases(run([*pgbackrest(folder, request["stanza"]), "repo-get", manifest]), database)
+    while True:
+        unpack(folder, request, omitted)
+        write_json(folder / "state", {"phase": "replaying"})
+        try:
+            replay(folder, request)
+        except Failed as failed:
+            if not omitted or "PANIC" not in str(failed):
+                raise
+            needed = set(omitted)  # a WAL record may have needed the content of an omitted page
+        else:
+            needed = find_omitted_sources(server, data, database) if omitted else set()
+            if request["at"] and not request.get("pauses") and (drop := find_replayed_drop(server, data, database)):
+                request = request | {"at": "", "before_lsn": drop}
+            elif not needed:
+                return
+            run([PROGRAMS / "pg_ctl", "stop", "-D", data, "-m", "immediate", "-t", f"{STALL_SECONDS:.0f}"])
+        omitted = {oid: size for oid, size in omitted.items() if oid not in needed}
+        for name in ("data", "tablespaces"):
+            shutil.rmtree(folder / name, ignore_errors=True)
 
 
 def await_next_target(folder: Path) -> str:
@@ -221,23 +257,23 @@ def pgbackrest(folder: Path, stanza: str) -> list[str]:
     ]
 
 
-def unpack(folder: Path, request: dict[str, Any]) -> None:
-    need, free = request["size"] * 6 // 5, max(0, count_spare_bytes())
+def unpack(folder: Path, request: dict[str, Any], omitted: dict[str, int]) -> None:
+    write_json(folder / "state", {"phase": "restoring"})
+    size = request["size"] - sum(omitted.values())
+    need, free = size * 6 // 5, max(0, count_spare_bytes())
     if free < need:
         raise Failed(f"{ROOT} has {free >> 20} MB available, but the restore needs {need >> 20} MB: raise volume_gb")
-    (folder / "pgbackrest.conf").write_text(
-        f"[global]\nrepo1-path={read_repository_path()}\nlog-level-file=off\nlock-path={folder}\n"
-        + "".join(f"[{stanza}]\npg1-path={folder}/data\n" for stanza in request["stanzas"])
-    )
 
     def report_progress() -> int:
         done = count_bytes(folder / "data", folder / "tablespaces")
-        write_json(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {request['size'] >> 20} MB"})
+        write_json(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {size >> 20} MB"})
         return done
 
     options = [f"--set={request['label']}", f"--tablespace-map-all={folder}/tablespaces"]
+    options += (f"--db-exclude={oid}" for oid in omitted)
     argv = [*pgbackrest(folder, request["stanza"]), *options, f"--process-max={RESTORE_PROCESSES}", "restore"]
     run_while_progressing(argv, report_progress)
+    mark_omitted(folder / "data", omitted)
 
 
 def replay(folder: Path, request: dict[str, Any]) -> None:
@@ -262,6 +298,8 @@ def replay(folder: Path, request: dict[str, Any]) -> None:
         "recovery_target_timeline": request["target_timeline"],
         "recovery_target_action": "pause" if request.get("pauses") else "promote",
     }
+    if lsn := request.get("before_lsn"):
+        settings |= {"recovery_target_lsn": lsn, "recovery_target_inclusive": "off"}
     (data / "postgresql.conf").write_text("".join(f"{name} = {literal(value)}\n" for name, value in settings.items()))
     (data / "postgresql.auto.conf").write_text("")
     (data / "pg_hba.conf").write_text("local all all peer\n")

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, nullcontext
+from collections.abc import Iterator
+from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import Any
 
@@ -13,68 +11,22 @@ import pytest
 
 from govcloud.errors import AnswerNo
 from operations.restore import postgresql, rehearsal
-from operations.restore.plan import BaseBackup
-from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
-from tests.playbooks.host.programs import write_programs
+from tests.operations.restore.local_service import LocalService, open_local_service
 
 pytestmark = pytest.mark.slow
 DATABASES = ("one", "three", "two")
 
 
-class LocalService:
-    """A `RestoreService` whose primary and repository are this machine. `restores` counts the restored clusters."""
-
-    name, cloud, home, stanzas = "db", None, None, {"store": ["db"]}
-    kind = "postgresql"
-    fleet = SimpleNamespace(get_host=lambda _: SimpleNamespace(backup=SimpleNamespace(stanza="db")))
-    inventory = SimpleNamespace(registry=SimpleNamespace(of_kind=lambda _: ()))
-
-    def __init__(self, site: BackupSite, stack: ExitStack) -> None:
-        self.site, self.hosts, self.restores, self._stack = site, self, 0, stack
-        self.after_mark = "INSERT INTO t VALUES (2)"
-
-    def note(self, _: object) -> None:
-        """Show nothing."""
-
-    def find_primary(self) -> str:
-        return "primary"
-
-    def list_backups(self) -> dict[str, list[BaseBackup]]:
-        return {"store": [BaseBackup(**entry) for entry in self.run_tool("store", "scratch", "backups", "db")]}
-
-    def build_tool_command(self, _: str, tool: str, *argv: str) -> list[str]:
-        environment = (f"{name}={value}" for name, value in self.site.environment.items())
-        script = f"{self.site.folder}/bin/restore_{tool}.py"
-        return ["runuser", "-u", "postgres", "--", "env", *environment, "/usr/bin/python3", script, *argv]
-
-    def run_tool(self, _: str, tool: str, *argv: str, seconds: float = 0) -> Any:
-        result = json.loads(self.site.run("/usr/bin/python3", f"{self.site.folder}/bin/restore_{tool}.py", *argv))
-        if argv[0] == "mark" and argv[1] in DATABASES:  # every database changes before the next one is checksummed
-            for database in DATABASES:
-                self.site.run("psql", "-d", database, "-c", self.after_mark)
-        return result
-
-    def run(self, _: str, argv: Sequence[str], __: float) -> None:
-        """Stand in for systemd."""
-        if argv[1] == "start":
-            self.restores += 1
-            serve = ["/usr/bin/python3", f"{self.site.folder}/bin/restore_scratch.py", "serve", argv[2].split("@")[1]]
-            process = subprocess.Popen(serve, env=self.site.environment, cwd="/", **ACCOUNT)
-            self._stack.enter_context(process)
-            self._stack.callback(process.kill)
-
-
 @pytest.fixture
 def service(monkeypatch: pytest.MonkeyPatch, tmp_path) -> Iterator[LocalService]:
-    with backup_site() as site, ExitStack() as stack:
-        moved = {
-            "/var/run/postgresql": site.folder,
-            "/var/lib/pgbackrest/scratch": site.folder / "scratch",
-            "/etc/pgbackrest/pgbackrest.conf": site.settings,
-            "/etc/pgbackrest/conf.d": site.folder / "seals",
-        }
-        write_programs(site.folder / "bin", {"RESERVE_PERCENT = 6": "RESERVE_PERCENT = 0", **moved})
-        site.run("mkdir", site.folder / "scratch")
+    with open_local_service() as service:
+        site, record = service.site, postgresql.DatabaseChecksums
+
+        def change_databases(*fields: Any) -> postgresql.DatabaseChecksums:
+            for database in DATABASES:  # every database changes before the next one is checksummed
+                service.query(database, "INSERT INTO t VALUES (2)")
+            return record(*fields)
+
         site.pgbackrest("backup")
         for database in DATABASES:
             site.sql(f"CREATE DATABASE {database} STRATEGY file_copy")
@@ -82,9 +34,9 @@ def service(monkeypatch: pytest.MonkeyPatch, tmp_path) -> Iterator[LocalService]
         site.sql("SELECT pg_sleep(1)")
         monkeypatch.setattr(rehearsal, "publish_metrics", lambda *_: None)
         monkeypatch.setattr(rehearsal, "list_service_accounts", lambda *_: [])
-        monkeypatch.setattr("operations.restore.transfer.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
+        monkeypatch.setattr(postgresql, "DatabaseChecksums", change_databases)
         monkeypatch.setattr(LocalService, "home", SimpleNamespace(folder=tmp_path))
-        yield LocalService(site, stack)
+        yield service
 
 
 def rehearse(service: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
