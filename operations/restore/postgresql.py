@@ -14,6 +14,7 @@ from typing import Any
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
+from operations.restore.host_step import start_step
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
     BaseBackup,
@@ -27,15 +28,13 @@ from operations.restore.plan import (
     plan_rehearsal_load,
     select_requested,
 )
-from operations.restore.progress import show_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
-from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
+from operations.restore.service import RestoreService
 from operations.restore.transfer import transfer_dump
 
 SHARES_SCRATCH = False
-CHECKSUMMING = Text("computing checksums, read so far:", "正在计算校验和，已读取：")
 list_backups = RestoreService.list_backups
 
 
@@ -59,9 +58,7 @@ def compare_databases(
     request = replace(request, database=database)
     scratch = _open_first_scratch_copy(service, request, _flush_wal(service, primary) if primary else None, stack)
     service.note(Text("comparing with the live data", "正在与现网数据比对"))
-    wanted = database, request.table
-    restored = select_requested(_collect_table_stats(service, scratch.host, scratch.socket, *wanted), *wanted)
-    live = _collect_table_stats(service, primary, "", *wanted) if primary else None
+    restored, live = _checksum_both_sides(service, scratch, primary, database, request.table)
     report.copies.append(_build_copy_result(scratch, request.at, began, restored, live))
     if request.keep:
         psql = ("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-h", scratch.socket)
@@ -155,13 +152,20 @@ def _flush_wal(service: RestoreService, primary: str) -> WalHead:
     return WalHead(**service.run_tool(primary, "tables", "flush"))
 
 
-def _collect_table_stats(service: RestoreService, host: str, socket: str, database: str, table: str) -> DatabaseStats:
-    return dict(_compute_checksums(service, host, socket, "survey", socket, database, table))
+def _checksum_both_sides(
+    service: RestoreService, scratch: ScratchCopy, primary: str | None, database: str, table: str
+) -> tuple[DatabaseStats, DatabaseStats | None]:
+    """Return the restored and the live tables, which the two hosts read at the same time."""
+    with ExitStack() as stack:
+        argv = "tables", "supervise", "survey", "", database, table
+        live = stack.enter_context(start_step(service, primary, *argv)) if primary else None
+        restored = _compute_checksums(service, scratch.host, "survey", scratch.socket, database, table)
+        return select_requested(restored, database, table), live.receive() if live else None
 
 
-def _compute_checksums(service: RestoreService, host: str, socket: str, *argv: str) -> Any:
-    with show_progress(service.note, host, CHECKSUMMING, partial(service.run_tool, host, "tables", "progress", socket)):
-        return service.run_tool(host, "tables", *argv, seconds=LONG_TASK_TIMEOUT_S)
+def _compute_checksums(service: RestoreService, host: str, *argv: str) -> Any:
+    with start_step(service, host, "tables", "supervise", *argv) as step:
+        return step.receive()
 
 
 def _build_copy_result(
@@ -191,7 +195,7 @@ def _checksum_databases(service: RestoreService, primary: str, report: RestoreRe
     marks = []
     for database in service.run_tool(primary, "tables", "databases"):
         try:
-            marked, tables = _compute_checksums(service, primary, "", "mark", database)
+            marked, tables = _compute_checksums(service, primary, "mark", database)
         except NoAnswer:
             raise
         except OutsideFailed as error:
@@ -216,7 +220,10 @@ def _verify_repository(
             if mark is not marks[0]:
                 began = time.monotonic()
                 advance_scratch_copy(service, scratch, mark.at)
-            restored = {mark.database: {}, **_collect_table_stats(service, host, scratch.socket, mark.database, "")}
+            restored = {
+                mark.database: {},
+                **_compute_checksums(service, host, "survey", scratch.socket, mark.database, ""),
+            }
             report.copies.append(
                 copy := _build_copy_result(scratch, mark.at, began, restored, {mark.database: mark.tables})
             )

@@ -22,6 +22,32 @@ def describe_progress(host: str, activity: Text, progress: str, seconds: float) 
     )
 
 
+class ProgressPrinter:
+    """Prints a host's progress at each new activity and at intervals, with the time left at that activity's rate."""
+
+    def __init__(self, note: NoteCallback, host: str) -> None:
+        self.host, self._note = host, note
+        self._began = self._shown_at = self._first_at = time.monotonic()
+        self._activity: Text | None = None
+        self._first_done = self._total = 0
+
+    def show(self, activity: Text, done: int = 0, total: int = 0, otherwise: str = "") -> None:
+        """Record that `done` of `total` bytes are done. `otherwise` is shown if the total is unknown."""
+        now, is_new = time.monotonic(), activity != self._activity
+        if is_new or total != self._total:
+            self._activity, self._total, self._first_at, self._first_done = activity, total, now, done
+        if not is_new and now < self._shown_at + PROGRESS_SECONDS:
+            return
+        amount = f"{done >> 20} / {total >> 20} MB" if done <= total else f"{done >> 20} MB"
+        line = describe_progress(self.host, activity, amount if total else otherwise, now - self._began)
+        if self._first_done < done < total:
+            left = (total - done) * (now - self._first_at) / (done - self._first_done)
+            number, en, zh = (left / 60, "min", "分钟") if left >= 120 else (left, "s", "秒")
+            line = Text(f"{line.en}, about {number:.0f} {en} left", f"{line.zh}，约剩 {number:.0f} {zh}")
+        self._shown_at = now
+        self._note(line)
+
+
 @contextmanager
 def show_progress(note: NoteCallback, host: str, activity: Text, read_progress: Callable[[], str]) -> Iterator[None]:
     """Print a progress line at intervals while the block runs."""

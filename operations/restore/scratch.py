@@ -19,12 +19,14 @@ from govcloud.interrupts import allow_interrupts
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
 from operations.restore.plan import BaseBackup, WalHead, find_backup_before
-from operations.restore.progress import PROGRESS_SECONDS, describe_progress
+from operations.restore.progress import ProgressPrinter
 from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
 from operations.restore.target_time import format_utc
 
 LEASE_SECONDS, RENEW_SECONDS = 60, 10
 KEEP_SECONDS = 4 * 3600
+REMOVAL_SECONDS = 300
+"""How long to wait for a large copy to be deleted. A repeated command would use the same directory."""
 PHASE_LABELS = {
     "waiting": Text("waiting for the newest WAL", "等待最新的 WAL"),
     "restoring": Text("restoring the base backup", "正在恢复基础备份"),
@@ -88,7 +90,7 @@ def open_scratch_copy(
                 renewing.join()
                 service.run_tool(host, "scratch", "renew", name, str(KEEP_SECONDS))
             else:
-                service.hosts.run(host, ("systemctl", "stop", unit), QUERY_TIMEOUT_S)
+                service.hosts.run(host, ("systemctl", "stop", unit), REMOVAL_SECONDS)
 
 
 def advance_scratch_copy(service: RestoreService, scratch: ScratchCopy, at: datetime) -> None:
@@ -119,10 +121,9 @@ def choose_backup(host: str, backups: list[BaseBackup] | Unknown, at: datetime, 
 
 
 def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
-    began, last_shown = time.monotonic(), ("", 0.0)
+    printer = ProgressPrinter(service.note, host)
     while (state := service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS)))["phase"] != "ready":
-        phase, seconds = state["phase"], time.monotonic() - began
-        if phase == "failed":
+        if state["phase"] == "failed":
             why = state["error"]
             raise OutsideFailed(
                 Text(f"the restore failed: {why}", f"恢复失败：{why}"),
@@ -133,8 +134,9 @@ def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
                     "若重放提前结束，请选择早于其最后一个已完成事务的 --at",
                 ),
             )
-        if last_shown != (last_shown := (phase, seconds // PROGRESS_SECONDS)):
-            service.note(describe_progress(host, PHASE_LABELS[phase], state.get("progress", ""), seconds))
+        printer.show(
+            PHASE_LABELS[state["phase"]], state.get("done", 0), state.get("total", 0), state.get("progress", "")
+        )
         time.sleep(1)
 
 

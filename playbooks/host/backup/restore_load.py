@@ -22,11 +22,12 @@ from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill
 from playbooks.host.backup.restore_tables import (
     KEPT,
     LIVE,
+    PARALLEL_SCAN,
     SESSION,
     STAGING,
     Server,
-    checksum_query,
     identifier,
+    list_checksum_queries,
     literal,
     run_subcommand,
 )
@@ -107,12 +108,14 @@ def build_assertion(condition: str, otherwise: str) -> str:
 
 
 def build_checksum_checks(tables: dict[str, Any]) -> str:
-    return "SET search_path = pg_catalog;\n" + "".join(
-        build_assertion(
-            f"({checksum_query(name, table)}) ->> 'checksum' = {literal(table['checksum'])}",
+    # The query is not part of the assertion, because PL/pgSQL would not run it in parallel.
+    return f"SET search_path = pg_catalog; {PARALLEL_SCAN};\n" + "".join(
+        f"{query} \\gset\nSET govcloud.result = :'result';\n"
+        + build_assertion(
+            f"current_setting('govcloud.result')::jsonb ->> 'checksum' = {literal(tables[name]['checksum'])}",
             f"{name} differs from the restored copy after loading",
         )
-        for name, table in tables.items()
+        for name, query in zip(tables, list_checksum_queries(tables), strict=True)
     )
 
 

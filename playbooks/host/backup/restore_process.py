@@ -12,9 +12,10 @@ from threading import Event, Thread
 from typing import Any
 
 ENCRYPTION_CONFIG_DIR = Path("/etc/pgbackrest/conf.d")
-# The text form of a row must not depend on the settings of either server.
+# The text form of a row must not depend on the settings of either server. A query ends with its client.
 SESSION_SETTINGS = (
     "TimeZone=UTC DateStyle=ISO IntervalStyle=postgres extra_float_digits=1 bytea_output=hex lock_timeout=10s"
+    " client_connection_check_interval=1s"
 )
 STALL_SECONDS = 900.0
 MEASURE_SECONDS = 5.0

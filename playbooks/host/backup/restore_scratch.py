@@ -10,6 +10,8 @@ import shlex
 import shutil
 import sys
 import time
+from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -42,6 +44,7 @@ RESERVE = 1 << 30
 RESERVE_PERCENT = 6
 """The percentage of the volume that a temporary restored copy leaves free; the object store refuses uploads at 5%."""
 ARRIVAL_SECONDS = 60
+SEGMENT_BYTES = 16 << 20
 # What pg_dump --create would write, for a database of another name. Each item of a list setting is quoted again,
 # because SET ... FROM CURRENT stores the owner's text as it is.
 DEFINITION = """
@@ -141,8 +144,26 @@ def renew(name: str, seconds: str) -> dict[str, Any]:
     write_json(ROOT / name / "lease", time.monotonic() + float(seconds))
     state = dict(json.loads((ROOT / name / "state").read_text()))
     if state["phase"] == "replaying":
-        state["progress"] = find_replayed_segment(ROOT / name / "log")
+        state["progress"] = segment = find_replayed_segment(ROOT / name / "log")
+        if segment and "start" in state:
+            state["done"] = max(0, locate_segment(segment) - state["start"])
     return state
+
+
+def locate_segment(name: str) -> int:
+    return (int(name[8:16], 16) << 32) + int(name[16:24], 16) * SEGMENT_BYTES
+
+
+def estimate_replay(data: Path, request: dict[str, Any]) -> dict[str, int]:
+    """Return the WAL position at which a replay starts, and the bytes from there that had arrived by its target."""
+    start = end = locate_segment((data / "backup_label").read_text().partition("(file ")[2])
+    until = datetime.fromisoformat(request["at"]).timestamp() if request["at"] else time.time()
+    for stanza in request["stanzas"]:
+        with suppress(FileNotFoundError):  # old WAL expires at any time
+            for file in (read_repository_path() / "archive" / stanza).glob(f"*/*/{'[0-9A-F]' * 24}-*"):
+                if locate_segment(file.name) > end and file.stat().st_mtime <= until:
+                    end = locate_segment(file.name)
+    return {"start": start, "total": end - start + 2 * SEGMENT_BYTES}
 
 
 def advance(name: str, at: str) -> None:
@@ -195,7 +216,7 @@ def restore_requested(folder: Path, request: dict[str, Any]) -> None:
         omitted = measure_other_databases(run([*pgbackrest(folder, request["stanza"]), "repo-get", manifest]), database)
     while True:
         unpack(folder, request, omitted)
-        write_json(folder / "state", {"phase": "replaying"})
+        write_json(folder / "state", {"phase": "replaying", **estimate_replay(data, request)})
         try:
             replay(folder, request)
         except Failed as failed:
@@ -266,7 +287,7 @@ def unpack(folder: Path, request: dict[str, Any], omitted: dict[str, int]) -> No
 
     def report_progress() -> int:
         done = count_bytes(folder / "data", folder / "tablespaces")
-        write_json(folder / "state", {"phase": "restoring", "progress": f"{done >> 20} / {size >> 20} MB"})
+        write_json(folder / "state", {"phase": "restoring", "done": done, "total": size})
         return done
 
     options = [f"--set={request['label']}", f"--tablespace-map-all={folder}/tablespaces"]

@@ -7,11 +7,21 @@ import os
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Any
 
 from playbooks.host.backup.restore_locks import lock_out_writers, retry_locking
 from playbooks.host.backup.restore_objects import ALL_OBJECTS, CATALOG, REFERENCES, select_objects, select_references
-from playbooks.host.backup.restore_process import Failed, Stalled, measure_backends, run_while_progressing
+from playbooks.host.backup.restore_process import (
+    RESTORE_PROCESSES,
+    Failed,
+    Stalled,
+    measure_backends,
+    run,
+    run_while_progressing,
+)
+from playbooks.host.backup.restore_supervision import Progress, open_channel
+from playbooks.host.paths import PROGRAMS
 
 LIVE = "/var/run/postgresql"
 KEPT = "govcloud_kept"
@@ -35,6 +45,7 @@ TABLES = f"""
 SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
     'partitioned', relkind = 'p',
     'bytes', pg_total_relation_size(c.oid),
+    'row_bytes', pg_table_size(c.oid),
     'references', {REFERENCES},
     'columns', (SELECT json_agg(format('%I %s', attname, format_type(atttypid, atttypmod)) ORDER BY attnum)
                 FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
@@ -50,16 +61,34 @@ SELECT jsonb_build_object('rows', count(*) FILTER (WHERE is_row), 'object_bytes'
     sum(('x' || left(hash, 16))::bit(64)::bigint), ' ', sum(('x' || right(hash, 16))::bit(64)::bigint))))
 FROM ({}) AS hashes (hash, is_row, size)
 """
+# Half of the processors stay free for the applications. Compiling the query costs more than it saves.
+PARALLEL_SCAN = f"""SET max_parallel_workers_per_gather = {RESTORE_PROCESSES // 2};
+SET min_parallel_table_scan_size = '128kB'; SET parallel_setup_cost = 200; SET jit = off"""
+RUNNING_SCAN = """
+SELECT substring(query FROM '^SELECT /[*] ([0-9]+ [0-9]+ [0-9]+) ') FROM pg_catalog.pg_stat_activity
+WHERE application_name = 'govcloud-restore' ORDER BY 1 LIMIT 1
+"""
 
 
 def checksum_query(name: str, table: Mapping[str, Any]) -> str:
     """Return the query for a table's row count and checksum, which covers the large objects of its `references`."""
     if name == CATALOG:
         return CHECKSUM.format(f"SELECT hash, true, 0 FROM ({select_objects([ALL_OBJECTS])}) AS objects")
-    hashes = f"(SELECT md5(ROW(t.*)::text), true, 0 FROM ONLY {name} AS t OFFSET 0)"
+    # The offset makes each row be hashed once. Without the quotes it is a cast, which rules out a parallel scan.
+    hashes = f"(SELECT md5(ROW(t.*)::text), true, 0 FROM ONLY {name} AS t OFFSET '0')"
     if references := select_references(name, table.get("references") or ()):
         hashes += f" UNION ALL SELECT hash, false, size FROM ({select_objects(references)}) AS objects"
     return CHECKSUM.format(hashes)
+
+
+def list_checksum_queries(tables: Mapping[str, Any]) -> list[str]:
+    """Return each table's checksum query, with the bytes before it, its own and the total for `ScanMeter`."""
+    sizes = [int(table.get("row_bytes") or table.get("bytes") or 0) for table in tables.values()]
+    total = sum(sizes)
+    return [
+        f"SELECT /* {end - size} {size} {total} */ result FROM ({checksum_query(name, tables[name])}) AS own (result)"
+        for name, size, end in zip(tables, sizes, accumulate(sizes), strict=True)
+    ]
 
 
 def literal(text: str) -> str:
@@ -82,7 +111,7 @@ class Server:
         return ["-h", self.socket, "-d", f"dbname='{name}' application_name=govcloud-restore"]
 
     def psql(self, database: str) -> list[str]:
-        return ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *self.address(database)]
+        return [str(PROGRAMS / "psql"), "-qAtX", "-v", "ON_ERROR_STOP=1", *self.address(database)]
 
     def ask(self, text: str, database: str = "postgres") -> str:
         """Run the SQL in `text` with psql, and return its output."""
@@ -108,11 +137,12 @@ class Server:
         found = self.describe_tables(database, table)
         script = [
             REFUSE_VIEWS,
+            PARALLEL_SCAN,
             "BEGIN ISOLATION LEVEL REPEATABLE READ",
             f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
             lock_out_writers(found) if mark and found else "SAVEPOINT held",
             "SELECT to_json(clock_timestamp()); ROLLBACK TO held",
-            *(checksum_query(name, details) for name, details in found.items()),
+            *list_checksum_queries(found),
         ]
         at, *sums = map(json.loads, self.ask(";\n".join(script), database).splitlines())
         return at, {name: found[name] | details for name, details in zip(found, sums, strict=True)}
@@ -131,6 +161,22 @@ class Server:
         return found
 
 
+class ScanMeter:
+    """Measures how far the checksum queries that run on a server have got."""
+
+    def __init__(self, server: Server) -> None:
+        self._server, self._position, self._read_before = server, "", 0
+
+    def measure(self) -> Progress | None:
+        if not (position := run(self._server.psql("postgres"), RUNNING_SCAN, 15).strip()):
+            return None
+        read = self._server.measure_work()["read"]
+        if position != self._position:
+            self._position, self._read_before = position, read
+        before, size, total = map(int, position.split())
+        return "checksums", before + min(size, max(0, read - self._read_before)), total
+
+
 def survey(socket: str, database: str, table: str) -> dict[str, Any]:
     """Return table descriptions and checksums by database. An empty `database` or `table` selects all of them."""
     server = Server(socket or LIVE)
@@ -146,9 +192,11 @@ def mark(database: str) -> tuple[str, dict[str, Any]]:
     return retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
 
 
-def progress(socket: str) -> str:
-    """Return how much data the running checksum queries have read, as text such as `120 MB`."""
-    return f"{Server(socket or LIVE).measure_work()['read'] >> 20} MB"
+def supervise(verb: str, *argv: str) -> None:
+    """Run `survey` or `mark` for as long as the controller is there, and send it the progress and the result."""
+    with open_channel() as channel:
+        channel.report_progress(ScanMeter(Server(LIVE if verb == "mark" else argv[0] or LIVE)).measure)
+        channel.send(mark(*argv) if verb == "mark" else survey(*argv))
 
 
 def flush() -> dict[str, Any]:
@@ -184,4 +232,4 @@ def run_subcommand(*verbs: Callable[..., Any]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(run_subcommand(survey, mark, progress, flush, is_primary, Server().databases))
+    sys.exit(run_subcommand(survey, mark, supervise, flush, is_primary, Server().databases))

@@ -20,7 +20,7 @@ from operations.restore.transfer import transfer_dump
 from playbooks.host.backup import restore_load, restore_scratch
 from playbooks.host.backup.restore_locks import retry_locking
 from playbooks.host.backup.restore_process import Failed
-from playbooks.host.backup.restore_tables import Server
+from playbooks.host.backup.restore_tables import PARALLEL_SCAN, Server, list_checksum_queries
 from tests.dr_drills.workloads.server import running
 
 ODD_NAME = '"Odd\'s 表 $$ *"'
@@ -198,6 +198,17 @@ def test_rehearsal_load_finds_a_dump_that_cannot_be_loaded(server: Server, size:
     with pytest.raises(OutsideFailed, match="cards_id_check"):
         load(server, change, source="live")
     assert server.ask("SELECT datname FROM pg_database WHERE datname ~ 'restoring'") == ""
+
+
+def test_checksum_is_computed_in_parallel(server: Server) -> None:
+    """It equals the serial one, and one changed row changes it."""
+    live(server, "CREATE TABLE many AS SELECT generate_series(1, 30000) AS n")
+    (query,) = list_checksum_queries(tables := server.tables("live", "many")[1])
+    serial = f"SET max_parallel_workers_per_gather = 0; {query}"
+
+    assert "Partial Aggregate" in live(server, f"{PARALLEL_SCAN}; EXPLAIN {query}")
+    assert tables["public.many"]["checksum"] in live(server, serial)
+    assert tables["public.many"]["checksum"] not in live(server, f"UPDATE many SET n = 0 WHERE n = 7; {serial}")
 
 
 def test_lock_retry_makes_autovacuum_yield(server: Server) -> None:
