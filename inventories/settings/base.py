@@ -9,14 +9,14 @@ from inventories.hosts import HostRegistry, PlannedHost
 from topology.derived.application_traffic import list_floating_host_ranges
 from topology.derived.service_kind import get_kind_spec
 from topology.kind_names import MANAGED_APPLICATION, SERVICE_KIND_NAMES
-from topology.kinds.object_store import PEER_PORTS
+from topology.kinds.object_store import PEER_PORTS, RESTORE_PORTS
 from topology.model import SiteRole
 from topology.review.parties import is_reserved_account
 
 PGBACKREST_PORT = 8432
 PLATFORM_PORTS = {
     **{kind: ports for kind in SERVICE_KIND_NAMES if (ports := get_kind_spec(kind).internal_ports)},
-    "object-store": (*PEER_PORTS.values(), PGBACKREST_PORT),
+    "object-store": (*PEER_PORTS.values(), PGBACKREST_PORT, *RESTORE_PORTS),
 }
 """The internal ports, by service kind, that are closed to application servers. etcd's ports are handled separately."""
 

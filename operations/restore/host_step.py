@@ -21,6 +21,7 @@ HEARTBEAT_SECONDS, CLEAN_UP_SECONDS = 5.0, 120
 SSH_FAILED = 255
 ACTIVITIES = {
     "checksums": Text("computing checksums", "正在计算校验和"),
+    "loading": Text("loading rows and building indexes", "正在载入数据并建立索引"),
 }
 
 

@@ -32,7 +32,7 @@ from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
 from operations.restore.service import RestoreService
-from operations.restore.transfer import transfer_dump
+from operations.restore.transfer import build_unchanged_error, build_unknown_outcome_error
 
 SHARES_SCRATCH = False
 list_backups = RestoreService.list_backups
@@ -126,20 +126,51 @@ def _put_back(
         raise build_no_primary_error(service)
     for change, entry in changes:
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
-        source = scratch.socket, change.database
         request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
         if not entry.table:
             request |= _describe_database(service, scratch, change.database) | {"keeps_leases": True}
-        tables = change.tables if entry.table else ()
-        dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action, *tables)
         entry.state = "unknown"
         report.save()
         try:
-            entry.kept = transfer_dump(dump, service.build_tool_command(primary, "load", "load"), request, service.note)
+            entry.kept = copy_to_primary(service, scratch, primary, request)
         except (OutsideFailed, KeyboardInterrupt):
             entry.state = "not-done"
             raise
         entry.state = "done"
+
+
+def copy_to_primary(service: RestoreService, scratch: ScratchCopy, primary: str, request: dict[str, Any]) -> list[str]:
+    """Have the primary fetch and load a dump of the restored copy. Return where the replaced data is kept.
+
+    Raises:
+        OutsideFailed: nothing was changed.
+        OutcomeUnknown: the connection was lost after the primary was told to commit.
+    """
+    where, is_confirmed = request["database"], False
+    source = {"host": scratch.host, "address": service.fleet.get_host(scratch.host).address}
+    wanted = {"socket": scratch.socket, "database": where, "action": request["action"], "tables": [*request["tables"]]}
+    try:
+        with (
+            start_step(service, scratch.host, "migrate", "offer") as sender,
+            start_step(service, primary, "migrate", "pull") as loader,
+        ):
+            sender.send(source | wanted | {"peer": primary})
+            loader.send(request | {"source": source | sender.receive()})
+            loader.receive()
+            is_confirmed = True
+            loader.send("commit")
+            return list(loader.receive())
+    except KeyboardInterrupt:
+        if not is_confirmed:
+            raise
+        raise build_unknown_outcome_error(where, "interrupted") from None
+    except OutsideFailed as error:
+        if error.code == "restore-tools-missing":
+            raise
+        # Exit code 2 is a clean abort, unless the loader lost its database connection, possibly during the commit.
+        if is_confirmed and (loader.process.returncode != 2 or "connection to server" in error.what.en):
+            raise build_unknown_outcome_error(where, error.what.en) from error
+        raise build_unchanged_error(where, error.what.en) from error
 
 
 def _describe_database(service: RestoreService, scratch: ScratchCopy, database: str) -> dict[str, Any]:
@@ -242,10 +273,9 @@ def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str,
     if (primary := service.find_primary()) is None:
         raise build_no_primary_error(service)
     service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
-    change, source = plan_rehearsal_load(database, restored[database]), (scratch.socket, database)
+    change = plan_rehearsal_load(database, restored[database])
     request = asdict(change) | _describe_database(service, scratch, database)
-    dump = service.build_tool_command(scratch.host, "scratch", "dump", *source, change.action)
-    transfer_dump(dump, service.build_tool_command(primary, "load", "load"), request, service.note)
+    copy_to_primary(service, scratch, primary, request)
     return change.action.removeprefix("rehearse-")
 
 

@@ -36,7 +36,8 @@ QUERY_TIMEOUT_S = 20.0
 LONG_TASK_TIMEOUT_S = 14 * 86400.0
 """A practically unlimited SSH timeout for long restore tasks. The tools on the hosts exit by themselves on a stall."""
 TOOL_MISSING_PATTERN = re.compile(
-    r"\.py: No such file|exit code 127: .*No such file|KeyError: '(newest|advance|extensions|import_dump|supervise)'"
+    r"\.py: No such file|exit code 127: .*No such file"
+    r"|KeyError: '(newest|advance|extensions|import_dump|supervise|offer|pull)'"
 )
 
 

@@ -1,4 +1,4 @@
-"""Streams a PostgreSQL dump from one host to another without storing it. The load commits only if it is complete."""
+"""Relays a migration's PostgreSQL dump between hosts without storing it. The load commits only if it is complete."""
 
 from __future__ import annotations
 
@@ -43,13 +43,13 @@ def transfer_dump(
         except KeyboardInterrupt:
             if not is_fully_sent:
                 raise
-            raise _build_unknown_outcome_error(where, b"interrupted") from None
+            raise build_unknown_outcome_error(where, "interrupted") from None
     if not target.returncode:
         return list(json.loads(out.splitlines()[-1]))
     # Exit code 2 means the loader aborted cleanly, unless it lost its database connection, possibly during the commit.
     if is_fully_sent and (target.returncode != 2 or b"connection to server" in err):
-        raise _build_unknown_outcome_error(where, err)
-    raise _build_unchanged_error(where, err)
+        raise build_unknown_outcome_error(where, err.decode(errors="replace").strip())
+    raise build_unchanged_error(where, err.decode(errors="replace").strip())
 
 
 @contextmanager
@@ -79,7 +79,7 @@ def _read_chunks(source: Popen[bytes], where: str, note: NoteCallback) -> Iterat
             last_report = time.monotonic()
     _, err = source.communicate()
     if source.returncode:
-        raise _build_unchanged_error(where, err)
+        raise build_unchanged_error(where, err.decode(errors="replace").strip())
 
 
 def send_chunk(pipe: IO[bytes], chunk: bytes) -> None:
@@ -87,8 +87,7 @@ def send_chunk(pipe: IO[bytes], chunk: bytes) -> None:
     pipe.flush()
 
 
-def _build_unchanged_error(where: str, err: bytes) -> OutsideFailed:
-    why = err.decode(errors="replace").strip()
+def build_unchanged_error(where: str, why: str) -> OutsideFailed:
     return OutsideFailed(
         Text(
             f"loading the dump failed, and this database is unchanged: {why}", f"载入转储失败，该数据库未被修改：{why}"
@@ -102,8 +101,7 @@ def _build_unchanged_error(where: str, err: bytes) -> OutsideFailed:
     )
 
 
-def _build_unknown_outcome_error(where: str, err: bytes) -> OutcomeUnknown:
-    why = err.decode(errors="replace").strip()
+def build_unknown_outcome_error(where: str, why: str) -> OutcomeUnknown:
     return OutcomeUnknown(
         Text(
             f"the outcome is unknown; the data was loaded either completely or not at all: {why}",

@@ -53,7 +53,7 @@ def list_open_ports(folder: Path, host: str, ports: list[int], sources: list[str
     [
         ("citizen-db-far-1", [5432], [2379, 2380, 8008, 8432]),
         ("citizen-db-east-1", [5432], [8008, 8432]),
-        ("files-east-1", [8080], [6200, 6201, 6202, 6203, 6204, 8432]),
+        ("files-east-1", [8080], [6200, 6201, 6202, 6203, 6204, 8432, 8433, 8436]),
         ("quorum-east-1", [], [2379, 2380]),
     ],
 )

@@ -15,6 +15,7 @@ from topology.model import Cloud
 
 PORT = 8080
 PEER_PORTS = {"object": 6200, "container": 6201, "account": 6202, "rsync": 6203, "status": 6204}
+RESTORE_PORTS = range(8433, 8437)
 
 
 def _list_ingress(cloud: Cloud, name: str) -> Iterator[KindIngressRule]:
@@ -45,6 +46,7 @@ KIND = ServiceKindSpec(
         KindIngressRule("tcp", PORT, ZONE, "S3 clients"),
         KindIngressRule("tcp", PORT, MANAGEMENT, "status, proofs and drills"),
         KindIngressRule("tcp", 8432, ZONE, "databases send their log and base backups"),
+        KindIngressRule("tcp", RESTORE_PORTS[0], ZONE, "databases fetch restored data", RESTORE_PORTS[-1]),
     ),
     ingress_of=_list_ingress,
     keeps_data=True,

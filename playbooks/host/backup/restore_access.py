@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 from playbooks.host.backup.restore_process import Failed
-from playbooks.host.backup.restore_tables import Server, literal
+from playbooks.host.backup.restore_tables import PSQL, Server, literal
 
 APPLICATION_COMMENT = "application role managed by govcloud"
 """The comment by which patroni_databases.py marks the role of a department's application."""
@@ -43,10 +43,16 @@ ITERATIONS = 4096
 
 @dataclass(frozen=True)
 class DatabaseAccess:
-    """The psql command line and environment variables that a restore uses to connect to one database."""
+    """The client options, environment variables and settings that a restore uses to connect to one database."""
 
-    psql: list[str]
+    address: list[str]
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)
+    settings: tuple[str, ...] = ()
+
+    @property
+    def psql(self) -> list[str]:
+        # terse: details would quote rows, and end up in reports
+        return [*PSQL, "-v", "VERBOSITY=terse", *self.address]
 
 
 def build_verifier(password: str) -> str:
@@ -71,14 +77,14 @@ def open_access(server: Server, database: str) -> Iterator[DatabaseAccess]:
     An application's database gets a temporary unprivileged role. Any other database is loaded as the superuser.
     """
     if (found := find_application_owner(server, database)) is None:
-        yield DatabaseAccess(server.psql(database))
+        yield DatabaseAccess(server.address(database))
         return
     # One name for each owner, so that the remains of a killed restore never get another application's rights.
     names, password = {"loader": f"govcloud_loader_{found[0]}", "owner": found[1]}, secrets.token_hex(24)
     port = server.ask(GRANT_ACCESS.format(**names, verifier=build_verifier(password)) + "SHOW port", database)
     try:
         login = ["-h", "127.0.0.1", "-p", port, "-U", names["loader"], "-w"]
-        yield DatabaseAccess([*server.psql(database), *login], {"PGPASSWORD": password, "PGSSLMODE": "require"})
+        yield DatabaseAccess([*server.address(database), *login], {"PGPASSWORD": password, "PGSSLMODE": "require"})
     finally:
         # The load has been committed or not by now, and a failure to clean up must not change what is reported.
         with suppress(Failed):

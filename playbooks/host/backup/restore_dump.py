@@ -36,7 +36,7 @@ WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL AND NOT EXISTS (
 
 
 def dump(socket: str, database: str, action: str, *tables: str) -> None:
-    """Dump a restored database, some of its tables, or sample rows as SQL to standard output, and exit."""
+    """Dump a restored database, some tables, its large objects or sample rows as SQL to standard output, and exit."""
     server = Server(socket)
     pg_dump = [str(PROGRAMS / "pg_dump"), *server.address(database), "--no-subscriptions", "--encoding=UTF8"]
     if action == "rehearse-sample":
@@ -49,7 +49,8 @@ def dump(socket: str, database: str, action: str, *tables: str) -> None:
     references = [] if tables else [ALL_OBJECTS]
     for table in tables:
         references += select_references(table, server.describe_tables(database, table)[table]["references"] or ())
-    _forward_output([*pg_dump, *options])
+    if action != "objects":
+        _forward_output([*pg_dump, *options])
     if references:
         _dump_objects(server, database, references)
     sys.exit(0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -16,7 +17,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from playbooks.host.backup.restore_access import find_application_owner, open_access
+from playbooks.host.backup.restore_access import DatabaseAccess, find_application_owner, open_access
 from playbooks.host.backup.restore_leases import freeze_leases
 from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill_on_stall
 from playbooks.host.backup.restore_tables import (
@@ -121,30 +122,36 @@ def build_checksum_checks(tables: dict[str, Any]) -> str:
 
 def run_in_transaction(server: Server, database: str, before: str, dump: Iterable[bytes], after: str) -> None:
     """Run the SQL script `before`, then the dump, then a closing SQL script, all in one transaction."""
-    options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
     first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
-    with open_access(server, database) as access, tempfile.TemporaryFile() as errors:
-        psql = subprocess.Popen(
-            # terse: details would quote rows, and end up in reports
-            [*access.psql, "-v", "VERBOSITY=terse"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.DEVNULL,
-            stderr=errors,
-            env={**os.environ, **access.environment, "PGOPTIONS": options},
+    with open_access(server, database) as access:
+        feed_program(server, access, access.psql, chain([first.encode()], dump, [last.encode()]))
+
+
+def feed_program(server: Server, access: DatabaseAccess, argv: list[str], chunks: Iterable[bytes]) -> None:
+    """Run psql or pg_restore on `chunks` for as long as the server works. It is killed if the chunks break off."""
+    options = " ".join(f"-c {setting}" for setting in (*SESSION_SETTINGS.split(), *access.settings))
+    environment = {**os.environ, **access.environment, "PGOPTIONS": options, "LC_ALL": "C"}
+    with tempfile.TemporaryFile() as errors:
+        client = subprocess.Popen(
+            argv, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=errors, env=environment
         )
-        assert psql.stdin
+        assert client.stdin
         try:
-            with kill_on_stall(psql, "loading", server.measure_work):
-                with suppress(BrokenPipeError), psql.stdin:
-                    for chunk in chain([first.encode()], dump, [last.encode()]):
-                        psql.stdin.write(chunk)
-                psql.wait()
+            with kill_on_stall(client, "loading", server.measure_work):
+                with suppress(BrokenPipeError):
+                    client.stdin.writelines(chunks)
+                    client.stdin.close()
+                client.wait()
         finally:
-            psql.kill()
-            psql.wait()
+            client.kill()
+            client.wait()
+            with suppress(BrokenPipeError):
+                client.stdin.close()
         errors.seek(0)
-        if psql.returncode:
-            raise Failed(errors.read().decode(errors="replace").strip()[-700:])
+        if client.returncode:
+            text = errors.read().decode(errors="replace").strip()
+            cause = re.search("pg_restore: error: .*", text)  # its other lines may quote rows
+            raise Failed((cause[0] if cause else text)[-700:])
 
 
 def build_kept_name(prefix: str, name: str) -> str:
@@ -200,11 +207,14 @@ def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
     server.ask(after, STAGING)
 
 
-def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
+def build_final_checks(tables: dict[str, Any]) -> str:
     # ANALYZE evaluates index expressions, so it needs the owner's search path, too.
-    closing = f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(request['tables'])}"
+    return f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(tables)}"
+
+
+def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
     with prepare_staging(server, request):
-        run_in_transaction(server, STAGING, "", dump, closing)
+        run_in_transaction(server, STAGING, "", dump, build_final_checks(request["tables"]))
 
 
 def end_sessions(server: Server, database_oid: str, last: int) -> None:
@@ -289,14 +299,18 @@ def hold_load_lock(socket: str) -> Iterator[None]:
         yield
 
 
+def require_space(server: Server, needed: int) -> None:
+    free = shutil.disk_usage(server.ask("SHOW data_directory")).free
+    if free < needed:
+        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {needed >> 20} MB")
+
+
 def load(socket: str = LIVE) -> list[str]:
     """Read a JSON request and a dump from standard input; return the names under which replaced data is kept."""
     abort_on_signals()
     server, stream = Server(socket), read_frames(sys.stdin.buffer)
     request = json.loads(next(stream))
-    free = shutil.disk_usage(server.ask("SHOW data_directory")).free
-    if free < request["room"]:
-        raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {request['room'] >> 20} MB")
+    require_space(server, request["room"])
     with hold_load_lock(socket):
         return ACTIONS[request["action"]](server, request, adapt_header(stream))
 

@@ -1,5 +1,6 @@
 """Moves databases between servers: imports a dump for `govcloud app load`, and makes one for `govcloud migrate`.
 
+Its verbs `offer` and `pull` are the two ends of a put-back.
 For a migration, it also blocks or re-allows connections by roles other than superusers.
 """
 
@@ -12,6 +13,8 @@ import sys
 
 from playbooks.host.backup.restore_access import APPLICATION_COMMENT, find_application_owner
 from playbooks.host.backup.restore_import import import_dump
+from playbooks.host.backup.restore_offer import offer
+from playbooks.host.backup.restore_pull import pull
 from playbooks.host.backup.restore_scratch import definition, extensions
 from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server, identifier, literal, run_subcommand
 from playbooks.host.paths import PROGRAMS
@@ -84,4 +87,4 @@ def dump(database: str, snapshot: str) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(run_subcommand(state, close, reopen, drop_rehearsal, hold, dump, import_dump))
+    sys.exit(run_subcommand(state, close, reopen, drop_rehearsal, hold, dump, import_dump, offer, pull))

@@ -24,6 +24,7 @@ from playbooks.host.backup.restore_supervision import Progress, open_channel
 from playbooks.host.paths import PROGRAMS
 
 LIVE = "/var/run/postgresql"
+PSQL = (str(PROGRAMS / "psql"), "-qAtX", "-v", "ON_ERROR_STOP=1")
 KEPT = "govcloud_kept"
 STAGING = "govcloud_restoring"
 SESSION = """
@@ -111,7 +112,7 @@ class Server:
         return ["-h", self.socket, "-d", f"dbname='{name}' application_name=govcloud-restore"]
 
     def psql(self, database: str) -> list[str]:
-        return [str(PROGRAMS / "psql"), "-qAtX", "-v", "ON_ERROR_STOP=1", *self.address(database)]
+        return [*PSQL, *self.address(database)]
 
     def ask(self, text: str, database: str = "postgres") -> str:
         """Run the SQL in `text` with psql, and return its output."""

@@ -9,16 +9,19 @@ import signal
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from datetime import datetime
+from datetime import UTC, datetime
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from govcloud.text import Text
+from inventories.certificates import create_ca, issue_certificate
 from operations.restore import postgresql
 from operations.restore.plan import BaseBackup
 from operations.restore.request import RestoreRequest
+from operations.restore.scratch import ScratchCopy
 from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
 from tests.playbooks.host.programs import write_programs
 
@@ -28,7 +31,9 @@ class LocalService:
 
     name, cloud, home, stanzas = "db", None, None, {"store": ["db"]}
     kind = "postgresql"
-    fleet = SimpleNamespace(get_host=lambda _: SimpleNamespace(backup=SimpleNamespace(stanza="db")))
+    fleet = SimpleNamespace(
+        get_host=lambda _: SimpleNamespace(address="127.0.0.1", backup=SimpleNamespace(stanza="db"))
+    )
     inventory = SimpleNamespace(registry=SimpleNamespace(of_kind=lambda _: ()))
 
     def __init__(self, site: BackupSite) -> None:
@@ -82,11 +87,48 @@ class LocalService:
             yield report
 
 
+def prepare_transfers(folder: Path) -> dict[str, object]:
+    """Issue one certificate for both hosts. Return the replacements that make the programs use it and a free port."""
+    ca = create_ca("test", now := datetime.now(UTC))
+    host = issue_certificate(ca, "primary", ["store"], now)
+    (folder / "tls").mkdir()
+    for name, text in {"ca.crt": ca.certificate, "host.crt": host.certificate, "host.key": host.key}.items():
+        (folder / "tls" / name).write_text(text)
+    return {"/etc/govcloud/tls": folder / "tls", "range(8433, 8437)": "[0]"}
+
+
+class OneServer:
+    """A `RestoreService` whose restored copy is another database of the live server, which PGPORT names."""
+
+    fleet, note = LocalService.fleet, print
+
+    def __init__(self, socket: str) -> None:
+        self.socket, self.programs = socket, Path(socket, "programs")
+        if not self.programs.exists():
+            changes = {
+                "/var/run/postgresql": socket,
+                "LARGE_TABLE_BYTES = 8 << 20": "LARGE_TABLE_BYTES = 64 << 10",
+                "SLICE_BYTES = 128 << 20": "SLICE_BYTES = 128 << 10",
+                'Server(request["socket"]), request["database"]': 'Server(), request["socket"]',
+                "SILENCE_SECONDS = 60": "SILENCE_SECONDS = int(os.environ.get('SILENCE', 60))",
+                "MEASURE_SECONDS = 5.0": "MEASURE_SECONDS = float(os.environ.get('MEASURE', 5))",
+            }
+            write_programs(self.programs, prepare_transfers(Path(socket)) | changes)
+
+    def build_tool_command(self, _: str, tool: str, *argv: str) -> list[str]:
+        return ["/usr/bin/python3", f"{self.programs}/restore_{tool}.py", *argv]
+
+    def copy(self: Any, source: str, request: dict[str, Any], primary: str = "primary") -> list[str]:
+        """Load from the database `source`, whose name takes the place of the restored copy's socket."""
+        return postgresql.copy_to_primary(self, ScratchCopy("store", source, ""), primary, request)
+
+
 @contextmanager
 def open_local_service(replaced: Mapping[str, object] | None = None) -> Iterator[LocalService]:
     """Yield a service without a backup. `replaced` changes texts in the host programs."""
     with backup_site() as site, pytest.MonkeyPatch.context() as patch:
         moved = {
+            **prepare_transfers(site.folder),
             "/var/run/postgresql": site.folder,
             "/var/lib/pgbackrest/scratch": site.folder / "scratch",
             "/etc/pgbackrest/pgbackrest.conf": site.settings,

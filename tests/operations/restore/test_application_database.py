@@ -17,10 +17,10 @@ import pytest
 from govcloud.errors import OutsideFailed
 from operations.maintenance.migrate import MigrationDatabase, copy_snapshot
 from operations.restore.plan import plan_changes, plan_rehearsal_load
-from operations.restore.transfer import transfer_dump
 from playbooks.host.backup import restore_access, restore_check, restore_load, restore_migrate, restore_scratch
 from playbooks.host.backup.restore_tables import Server
 from playbooks.host.database import patroni_limits
+from tests.operations.restore.local_service import OneServer
 from tests.playbooks.host.database.application_databases import (
     SharedCluster,
     build_declaration,
@@ -37,6 +37,8 @@ CREATE TABLE cases (id serial PRIMARY KEY, title text, scan oid);
 INSERT INTO cases (title, scan) VALUES ('then', lo_from_bytea(0, 'a scan'));
 CREATE INDEX ON cases USING gin (title gin_trgm_ops); CREATE MATERIALIZED VIEW titles AS SELECT title FROM cases;
 CREATE TABLE hidden AS SELECT 1 AS n; ALTER TABLE hidden ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+CREATE TABLE sliced AS SELECT generate_series(1, 5000) AS n; CREATE INDEX ON sliced (n);
+REVOKE INSERT ON sliced FROM CURRENT_USER;
 CREATE SCHEMA govcloud;
 CREATE TABLE govcloud.leases (name text PRIMARY KEY, renewals int); INSERT INTO govcloud.leases VALUES ('run', 0);
 CREATE TABLE govcloud.migrations AS SELECT 'v1' AS version;
@@ -46,6 +48,7 @@ REFUSE_SUPERUSER = """
 CREATE FUNCTION is_unprivileged() RETURNS bool LANGUAGE sql AS
     'SELECT NOT bool_or(rolsuper) FROM pg_roles WHERE rolname IN (session_user, current_user)';
 ALTER TABLE cases ADD CHECK (public.is_unprivileged());
+ALTER TABLE sliced ADD CHECK (n > 1 OR public.is_unprivileged());
 """
 
 
@@ -76,9 +79,7 @@ def put_back(cluster: SharedCluster, table: str = "", *, rehearse: bool = False)
     change = plan_rehearsal_load(OWN, then[OWN]) if rehearse else plan_changes(then, now, table)[0]
     request = asdict(change) | {"stamp": "1", "keeps_leases": True}
     request |= {verb: getattr(restore_scratch, verb)(server.socket, "past") for verb in ("definition", "extensions")}
-    dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, "past", change.action]
-    load = [sys.executable, restore_load.__file__, "load", server.socket]
-    return transfer_dump([*dump, *(change.tables if table else ())], load, request, print)
+    return OneServer(server.socket).copy("past", request)
 
 
 def renew_lease(cluster: SharedCluster, stop: Event) -> list[int]:

@@ -22,6 +22,7 @@ from playbooks.host.backup.restore_locks import retry_locking
 from playbooks.host.backup.restore_process import Failed
 from playbooks.host.backup.restore_tables import PARALLEL_SCAN, Server, list_checksum_queries
 from tests.dr_drills.workloads.server import running
+from tests.operations.restore.local_service import OneServer
 
 ODD_NAME = '"Odd\'s 表 $$ *"'
 SCHEMA = f"""SET search_path = public;
@@ -75,6 +76,8 @@ def put_back(server: Server, table: str, through: str = "", **changed) -> list[s
 
 def load(server: Server, change, table: str = "", through: str = "", source: str = "past") -> list[str]:
     request = asdict(change) | {"stamp": "1", "definition": restore_scratch.definition(server.socket, "past")}
+    if not through:
+        return OneServer(server.socket).copy(source, request)
     dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, source, change.action]
     dump = ["sh", "-c", f'"$@" {through}', "-", *dump, *(change.tables if table else ())]
     return transfer_dump(dump, [sys.executable, restore_load.__file__, "load", server.socket], request, print)

@@ -1,0 +1,86 @@
+"""Divides the dump of a restored database into parts, and offers them to the primary for one put-back."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from playbooks.host.backup.restore_stream import PartServer, open_listener
+from playbooks.host.backup.restore_supervision import open_channel
+from playbooks.host.backup.restore_tables import OBJECT_BYTES, SESSION, TABLES, Server
+from playbooks.host.paths import PROGRAMS, locate_program
+
+LARGE_TABLE_BYTES = 8 << 20
+SLICE_BYTES = 128 << 20
+"""Each slice is one transaction, whose commit waits for the standby. That bounds the lag that other databases feel."""
+BINARY_TYPES = (
+    "bool,int2,int4,int8,float4,float8,numeric,text,varchar,bpchar,bytea,date,timestamp,timestamptz,uuid,jsonb"
+)
+"""Types whose binary form, which is cheaper than text, holds no OID and loses nothing."""
+# An enum's hash depends on its OIDs, so a row may belong to another hash partition in the new database. The limit
+# bounds the command line of pg_dump.
+LARGE_TABLES = f"""
+SELECT coalesce(json_agg(large), '[]') FROM (
+SELECT name, columns, is_binary, (own ->> 'row_bytes')::bigint AS bytes,
+    pg_relation_size(name) / current_setting('block_size')::int AS pages,
+    CASE WHEN EXISTS (SELECT FROM pg_partition_ancestors(name) JOIN pg_partitioned_table ON partrelid = relid
+        WHERE partstrat = 'h') THEN pg_partition_root(name)::text ELSE name END AS target
+FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
+    SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns,
+        bool_and(atttypid = ANY ('{{{BINARY_TYPES}}}'::regtype[])) AS is_binary
+    FROM pg_attribute WHERE attrelid = name::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+) AS listed
+WHERE (own ->> 'row_bytes')::bigint > {LARGE_TABLE_BYTES} AND columns IS NOT NULL ORDER BY bytes DESC LIMIT 5000
+) AS large
+"""
+
+
+def slice_table(table: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield the COPY statements that read and write each range of a table's pages."""
+    pages, options = table["pages"], "(FORMAT binary)" if table["is_binary"] else ""
+    step = pages // (table["bytes"] // SLICE_BYTES + 1) + 1
+    for first in range(0, pages, step):
+        rows = f"FROM ONLY {table['name']} WHERE ctid >= '({first},0)' AND ctid < '({first + step},0)'"
+        yield (
+            f"COPY (SELECT {table['columns']} {rows}) TO STDOUT {options}",
+            f"COPY {table['target']} ({table['columns']}) FROM STDIN {options}",
+        )
+
+
+def plan_parts(request: dict[str, Any]) -> tuple[dict[str, Any], dict[str, list[str]]]:
+    """Return what the primary must know of the parts, and the command that writes each, by its token.
+
+    Nothing writes to a restored copy, so the parts need no shared snapshot.
+    """
+    server, database, commands = Server(request["socket"]), request["database"], dict[str, list[str]]()
+    dump = [sys.executable, str(locate_program("restore_scratch.py")), "dump", server.socket, database]
+
+    def add_part(*argv: str) -> str:
+        commands[token := secrets.token_hex(16)] = list(argv)
+        return token
+
+    if not request["action"].endswith("-database"):
+        return {"script": add_part(*dump, request["action"], *request["tables"])}, commands
+    large = json.loads(server.ask(f"SET jit = off; {LARGE_TABLES}", database))
+    options = ["--format=custom", "--compress=0", "--no-subscriptions", "--no-blobs", "--encoding=UTF8"]
+    options += (f"--exclude-table-data={table['name']}" for table in large)
+    psql = [*server.psql(database), "-c", f"{SESSION} SET jit = off; SET enable_tidscan = on; SET enable_seqscan = off"]
+    return {
+        "archive": add_part(str(PROGRAMS / "pg_dump"), *server.address(database), *options),
+        "objects": add_part(*dump, "objects") if server.ask(OBJECT_BYTES, database) else None,
+        "slices": {add_part(*psql, "-c", read): write for table in large for read, write in slice_table(table)},
+    }, commands
+
+
+def offer() -> None:
+    """Serve the dump that the controller requests, until the controller is gone."""
+    with open_channel() as channel:
+        request = channel.receive()
+        parts, commands = plan_parts(request)
+        server = PartServer(request["peer"], commands)
+        with open_listener(request["address"]) as listener:
+            channel.send(parts | {"port": listener.getsockname()[1]})
+            server.serve(listener)

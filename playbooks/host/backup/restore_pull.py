@@ -1,0 +1,143 @@
+"""Fetches a dump from a repository host, and loads it into the primary.
+
+A table is loaded in one transaction. A database is loaded by several sessions into the staging database, which takes
+the live one's name only when all its checksums match.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import tempfile
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from dataclasses import replace
+from functools import partial
+from itertools import chain
+from typing import IO, Any
+
+from playbooks.host.backup.restore_access import DatabaseAccess, open_access
+from playbooks.host.backup.restore_load import (
+    ACTIONS,
+    DROP_STAGING,
+    EMPTY_SEARCH_PATH,
+    HEADER_BYTES,
+    OWNER_SEARCH_PATH,
+    adapt_header,
+    build_final_checks,
+    feed_program,
+    hold_load_lock,
+    prepare_staging,
+    require_space,
+    swap_staging,
+)
+from playbooks.host.backup.restore_process import RESTORE_PROCESSES, run
+from playbooks.host.backup.restore_stream import fetch_part
+from playbooks.host.backup.restore_supervision import ControllerChannel, Progress, open_channel
+from playbooks.host.backup.restore_tables import SESSION, STAGING, ScanMeter, Server, literal
+from playbooks.host.paths import PROGRAMS
+
+LOAD_SESSIONS = max(2, RESTORE_PROCESSES // 2)
+PG_RESTORE = str(PROGRAMS / "pg_restore")
+# Privileges wait for the second pass, because the owner may have revoked its own.
+FIRST_PASS = ("--section=pre-data", "--section=data", "--no-acl")
+
+
+def _locate_file(file: IO[bytes]) -> str:
+    """Return a path to a file without a name, which not even kill -9 leaves behind."""
+    file.flush()
+    return f"/proc/{os.getpid()}/fd/{file.fileno()}"
+
+
+def save_archive(chunks: Iterable[bytes], file: IO[bytes]) -> str:
+    """Store an archive of pg_dump, changed to keep the search path that its session started with. Return its path."""
+    file.writelines(chunks)
+    file.seek(0)
+    header, statement = file.read(HEADER_BYTES), EMPTY_SEARCH_PATH.strip()
+    file.seek(0)
+    file.write(header.replace(statement, b"RESET search_path;".ljust(len(statement)), 1))
+    return _locate_file(file)
+
+
+def list_entries(archive: str, *options: str) -> list[str]:
+    return re.findall(r"^\d+;", run([PG_RESTORE, "--list", *options, archive]), re.MULTILINE)
+
+
+def restore_archive(server: Server, access: DatabaseAccess, *options: str) -> None:
+    feed_program(server, access, [PG_RESTORE, *access.address, "--exit-on-error", *options], ())
+
+
+def run_concurrently(jobs: Iterable[Callable[[], None]]) -> None:
+    """Raise the first failure at once. The jobs that still run end when the staging database is dropped."""
+    pool = ThreadPoolExecutor(LOAD_SESSIONS)
+    try:
+        for future in as_completed([pool.submit(job) for job in jobs]):
+            future.result()
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
+
+
+def fill_staging(server: Server, login: DatabaseAccess, request: dict[str, Any]) -> None:
+    """Load the schema and small tables, then large tables and objects, then indexes and constraints, and verify all."""
+    source, path = request["source"], re.sub(r"[\s\\]", r"\\\g<0>", server.ask(OWNER_SEARCH_PATH.decode(), STAGING))
+    # These override the settings that the owner gave the database.
+    settings = f"search_path={path}", "role=none", "default_transaction_read_only=off", "idle_session_timeout=0"
+    access = replace(login, settings=(*settings, "client_min_messages=error", "xmloption=content"))
+    feed, psql = partial(feed_program, server, access), [*access.psql, "-c", SESSION, "-c", "RESET search_path"]
+    jobs = [partial(feed, [*psql, "-c", copy], fetch_part(source, token)) for token, copy in source["slices"].items()]
+    if source["objects"]:
+        jobs.insert(0, partial(feed, [*psql, "--single-transaction", "-f", "-"], fetch_part(source, source["objects"])))
+    with tempfile.TemporaryFile(dir=server.ask("SHOW data_directory")) as file, tempfile.TemporaryFile() as rest:
+        archive = save_archive(fetch_part(source, source["archive"]), file)
+        restore_archive(server, access, "--single-transaction", *FIRST_PASS, archive)
+        run_concurrently(jobs)
+        loaded = set(list_entries(archive, *FIRST_PASS))
+        rest.writelines(f"{entry}\n".encode() for entry in list_entries(archive) if entry not in loaded)
+        restore_archive(server, access, f"--jobs={LOAD_SESSIONS}", f"--use-list={_locate_file(rest)}", archive)
+    feed(access.psql, [f"{SESSION} SET lock_timeout = 0; {build_final_checks(request['tables'])}".encode()])
+
+
+def await_confirmation(channel: ControllerChannel) -> None:
+    """Ask before the live data changes. Until it has answered, the controller knows that a failure changed nothing."""
+    channel.send("ready")
+    channel.receive()
+
+
+def pull_database(server: Server, request: dict[str, Any], channel: ControllerChannel) -> list[str]:
+    try:
+        with prepare_staging(server, request), open_access(server, STAGING) as access:
+            fill_staging(server, access, request)
+        await_confirmation(channel)
+        return [] if request["action"] == "rehearse-database" else swap_staging(server, request)
+    finally:
+        server.ask(DROP_STAGING)
+
+
+def pull_script(server: Server, request: dict[str, Any], channel: ControllerChannel) -> list[str]:
+    def fetch_script() -> Iterator[bytes]:
+        yield from adapt_header(fetch_part(request["source"], request["source"]["script"]))
+        await_confirmation(channel)
+
+    script = fetch_script()
+    # An unreachable repository must fail the load before it locks a live table.
+    return ACTIONS[request["action"]](server, request, chain([next(script)], script))
+
+
+def build_load_meter(server: Server, request: dict[str, Any]) -> Callable[[], Progress]:
+    """Return a function that measures a load by the growth of its database, and then by its checksum queries."""
+    is_live = request["action"] in {"create-table", "replace-rows"}
+    query = f"SELECT pg_catalog.pg_database_size({literal(request['database'] if is_live else STAGING)})"
+    read_size, scans = partial(run, server.psql("postgres"), query), ScanMeter(server)
+    before, total = int(read_size()) if is_live else 0, request["room"] // 2  # the other half is for WAL
+    return lambda: scans.measure() or ("loading", max(0, int(read_size()) - before), total)
+
+
+def pull() -> None:
+    """Carry out the controller's request, and send it the names under which replaced data is kept."""
+    server = Server()
+    with open_channel() as channel, hold_load_lock(server.socket):
+        request = channel.receive()
+        server.ask(DROP_STAGING)  # what a killed load left must not count against the free space
+        require_space(server, request["room"])
+        channel.report_progress(build_load_meter(server, request))
+        channel.send((pull_script if "script" in request["source"] else pull_database)(server, request, channel))
