@@ -16,21 +16,16 @@ from playbooks.host.paths import PROGRAMS, locate_program
 LARGE_TABLE_BYTES = 8 << 20
 SLICE_BYTES = 128 << 20
 """Each slice is one transaction, whose commit waits for the standby. That bounds the lag that other databases feel."""
-BINARY_TYPES = (
-    "bool,int2,int4,int8,float4,float8,numeric,text,varchar,bpchar,bytea,date,timestamp,timestamptz,uuid,jsonb"
-)
-"""Types whose binary form, which is cheaper than text, holds no OID and loses nothing."""
 # An enum's hash depends on its OIDs, so a row may belong to another hash partition in the new database. The limit
 # bounds the command line of pg_dump.
 LARGE_TABLES = f"""
 SELECT coalesce(json_agg(large), '[]') FROM (
-SELECT name, columns, is_binary, (own ->> 'row_bytes')::bigint AS bytes,
+SELECT name, columns, own -> 'is_binary' AS is_binary, (own ->> 'row_bytes')::bigint AS bytes,
     pg_relation_size(name) / current_setting('block_size')::int AS pages,
     CASE WHEN EXISTS (SELECT FROM pg_partition_ancestors(name) JOIN pg_partitioned_table ON partrelid = relid
         WHERE partstrat = 'h') THEN pg_partition_root(name)::text ELSE name END AS target
 FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
-    SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns,
-        bool_and(atttypid = ANY ('{{{BINARY_TYPES}}}'::regtype[])) AS is_binary
+    SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns
     FROM pg_attribute WHERE attrelid = name::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
 ) AS listed
 WHERE (own ->> 'row_bytes')::bigint > {LARGE_TABLE_BYTES} AND columns IS NOT NULL ORDER BY bytes DESC LIMIT 5000

@@ -42,11 +42,15 @@ IS_COORDINATION_TABLE = "(nspname = 'govcloud' AND relname <> 'migrations')"
 # If a table is replaced by a view after it was listed, reading it would run its owner's functions as a superuser.
 REFUSE_VIEWS = """DO $$BEGIN PERFORM set_config(name, 'view, foreign-table', false) FROM pg_settings
 WHERE name = 'restrict_nonsystem_relation_kind'; END$$"""
+BINARY_TYPES = "bool,int2,int4,int8,numeric,text,varchar,bpchar,bytea,date,time,timestamp,timestamptz,uuid,json,jsonb"
+"""Types whose binary form, which is cheaper than text, is the same after any dump and load. A float's NaN is not."""
 TABLES = f"""
 SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
     'partitioned', relkind = 'p',
     'bytes', pg_total_relation_size(c.oid),
     'row_bytes', pg_table_size(c.oid),
+    'is_binary', getdatabaseencoding() = 'UTF8' AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid
+        AND attnum > 0 AND NOT attisdropped AND atttypid <> ALL ('{{{BINARY_TYPES}}}'::regtype[])),
     'references', {REFERENCES},
     'columns', (SELECT json_agg(format('%I %s', attname, format_type(atttypid, atttypmod)) ORDER BY attnum)
                 FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
@@ -75,8 +79,9 @@ def checksum_query(name: str, table: Mapping[str, Any]) -> str:
     """Return the query for a table's row count and checksum, which covers the large objects of its `references`."""
     if name == CATALOG:
         return CHECKSUM.format(f"SELECT hash, true, 0 FROM ({select_objects([ALL_OBJECTS])}) AS objects")
+    row = "record_send(ROW(t.*))" if table.get("is_binary") else "ROW(t.*)::text"
     # The offset makes each row be hashed once. Without the quotes it is a cast, which rules out a parallel scan.
-    hashes = f"(SELECT md5(ROW(t.*)::text), true, 0 FROM ONLY {name} AS t OFFSET '0')"
+    hashes = f"(SELECT md5({row}), true, 0 FROM ONLY {name} AS t OFFSET '0')"
     if references := select_references(name, table.get("references") or ()):
         hashes += f" UNION ALL SELECT hash, false, size FROM ({select_objects(references)}) AS objects"
     return CHECKSUM.format(hashes)

@@ -98,8 +98,12 @@ def test_sliced_database_equals_its_source(server: Server, monkeypatch: pytest.M
     ("primary", "change", "why"),
     [
         ("another", lambda _: None, "not offered"),
-        ("primary", lambda source: source.update(archive="unknown"), "not offered"),
-        ("primary", lambda source: source.update(host="another"), "certificate"),
+        pytest.param(
+            "primary", lambda source: source.update(archive="unknown"), "not offered", marks=pytest.mark.extended
+        ),
+        pytest.param(
+            "primary", lambda source: source.update(host="another"), "certificate", marks=pytest.mark.extended
+        ),
         ("primary", lambda source: source.update(objects=None), "differs from the restored"),
     ],
     ids=["offered to another host", "wrong token", "wrong repository", "part missing"],

@@ -214,6 +214,22 @@ def test_checksum_is_computed_in_parallel(server: Server) -> None:
     assert tables["public.many"]["checksum"] not in live(server, f"UPDATE many SET n = 0 WHERE n = 7; {serial}")
 
 
+def test_binary_checksum_tells_similar_rows_apart(server: Server) -> None:
+    """Column boundaries, nulls, scale and duplicates count. The order of rows and a dropped column do not."""
+    rows = ["('ab', '', 1)", "('a', 'b', 1)", "('ab', NULL, 1)", "('ab', '', 1.0)"]
+    rows += [f"{rows[first]}, {rows[second]}" for first, second in ((0, 0), (1, 1), (0, 1), (1, 0))]
+    create = "CREATE TABLE v{0} (a text, b text, n numeric); INSERT INTO v{0} VALUES {1};"
+    live(
+        server,
+        "".join(create.format(*one) for one in enumerate(rows)) + "ALTER TABLE v7 ADD x xml; ALTER TABLE v7 DROP x",
+    )
+
+    tables = [table for name, table in server.tables("live")[1].items() if name.startswith("public.v")]
+
+    sums = [table["checksum"] for table in tables if table["is_binary"]]
+    assert [sums.index(one) for one in sums] == [0, 1, 2, 3, 4, 5, 6, 6]
+
+
 def test_lock_retry_makes_autovacuum_yield(server: Server) -> None:
     """A plain lock with the same timeout fails."""
     throttle = "autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1"
