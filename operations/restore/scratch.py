@@ -121,7 +121,7 @@ def choose_backup(host: str, backups: list[BaseBackup] | Unknown, at: datetime, 
 
 
 def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
-    printer = ProgressPrinter(service.note, host)
+    printer, began = ProgressPrinter(service.note, host), time.monotonic()
     while (state := service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS)))["phase"] != "ready":
         if state["phase"] == "failed":
             why = state["error"]
@@ -137,7 +137,7 @@ def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
         printer.show(
             PHASE_LABELS[state["phase"]], state.get("done", 0), state.get("total", 0), state.get("progress", "")
         )
-        time.sleep(1)
+        time.sleep(min(5, 0.5 + (time.monotonic() - began) / 30))
 
 
 def _keep_renewing_lease(service: RestoreService, host: str, name: str, ended: Event) -> None:

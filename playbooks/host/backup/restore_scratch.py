@@ -16,7 +16,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from playbooks.host.backup.backup_archive import find_last_segment_before_gap, list_last_batch
+from playbooks.host.backup.backup_archive import find_last_segment_before_gap, list_last_batch, parse_segment_number
 from playbooks.host.backup.restore_dump import dump
 from playbooks.host.backup.restore_process import (
     ENCRYPTION_CONFIG_DIR,
@@ -151,7 +151,7 @@ def renew(name: str, seconds: str) -> dict[str, Any]:
 
 
 def locate_segment(name: str) -> int:
-    return (int(name[8:16], 16) << 32) + int(name[16:24], 16) * SEGMENT_BYTES
+    return parse_segment_number(name) * SEGMENT_BYTES
 
 
 def estimate_replay(data: Path, request: dict[str, Any]) -> dict[str, int]:
@@ -261,7 +261,10 @@ def await_wal(folder: Path, request: dict[str, Any]) -> None:
             (directory.name, directory) for archive in archives for directory in archive.glob("*/" + "[0-9A-F]" * 16)
         )
         arrived = max((file.name[:24] for _, group in groups[-1:] for file in group.glob("*.zst")), default="")
-        if find_last_segment_before_gap(list_last_batch(archives, segment)) == segment:
+        high, low = (int(part, 16) for part in request["lsn"].split("/"))
+        backed_up = min(segment, f"{segment[:8]}{high:08X}{low // SEGMENT_BYTES:08X}")  # an earlier gap does not matter
+        batch = [name for name in list_last_batch(archives, segment) if name >= backed_up]
+        if find_last_segment_before_gap(batch) == segment:
             return
         if latest < arrived < segment:
             latest, until = arrived, time.monotonic() + ARRIVAL_SECONDS
