@@ -135,7 +135,7 @@ def open_local_service(replaced: Mapping[str, object] | None = None) -> Iterator
             "/etc/pgbackrest/conf.d": site.folder / "seals",
         }
         write_programs(site.folder / "bin", {"RESERVE_PERCENT = 6": "RESERVE_PERCENT = 0", **moved, **(replaced or {})})
-        site.run("/usr/bin/python3", "-m", "compileall", "-q", site.folder / "bin/playbooks/host/backup", as_root=True)
+        site.run("/usr/bin/python3", "-m", "compileall", "-q", site.folder / "bin/playbooks", as_root=True)
         site.run("mkdir", site.folder / "scratch")
         _encrypt_repository(site)
         patch.setattr("operations.restore.transfer.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
