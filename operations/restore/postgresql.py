@@ -260,7 +260,9 @@ def _verify_repository(
             )
             if mark.database not in compared:  # the dump is the same at every repository
                 try:
+                    began = time.monotonic()
                     copy.loaded = _rehearse_load(service, scratch, mark.database, restored)
+                    copy.load_seconds = round(time.monotonic() - began, 1)
                 except OutsideFailed as error:
                     report.record_error(error)
 
