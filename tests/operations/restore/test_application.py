@@ -71,7 +71,8 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
     monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
     monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: None)
     monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
-    monkeypatch.setattr(postgresql, "transfer_dump", lambda *_: made.steps.append("database") or [])
+    monkeypatch.setattr(postgresql, "_checksum_both_sides", lambda *_: (survey(checksum="a"), survey(checksum="b")))
+    monkeypatch.setattr(postgresql, "copy_to_primary", lambda *_: made.steps.append("database") or [])
     return made
 
 
