@@ -134,7 +134,7 @@ class LabInjector:
 
     def hold_down(self, host: str) -> None:
         """Stop and disable Patroni on a host without using the network, so that it does not start at boot."""
-        machine = self._machine(host)
+        machine = self._container(host)
         if machine.running():
             cgroups.freeze(machine.group, frozen=False)
             disk_faults.resume_disk(machine.folder)
@@ -203,6 +203,11 @@ class LabInjector:
     def _machine(self, name: str) -> LabMachine:
         return find_machine(load_sites(self._cloud, self._layout), name)
 
+    def _container(self, name: str) -> LabMachine:
+        machine = self._machine(name)
+        machine.require_container()
+        return machine
+
     def _freeze(self, _kind: str, name: str) -> None:
         cgroups.freeze(self._machine(name).group, frozen=True)
 
@@ -213,7 +218,7 @@ class LabInjector:
         return self.enter(name, argv, HOST_COMMAND_TIMEOUT_S)
 
     def _find_database_unit(self, host: str) -> str:
-        units = self._machine(host).root / "etc/systemd/system"
+        units = self._container(host).root / "etc/systemd/system"
         return next((unit for unit in DATABASE_HOMES if (units / unit).exists()), PATRONI_UNIT)
 
     def _locate_ballast(self, host: str) -> str:
@@ -252,14 +257,14 @@ class LabInjector:
         self._start_database(kind, name)
 
     def _stall_disk(self, _kind: str, name: str) -> None:
-        if (machine := self._machine(name)).running():
+        if (machine := self._container(name)).running():
             disk_faults.stall_disk(machine.folder, machine.data_disk_file)
 
     def _resume_disk(self, _kind: str, name: str) -> None:
         disk_faults.resume_disk(self._machine(name).folder)
 
     def _fail_disk(self, _kind: str, name: str) -> None:
-        if (machine := self._machine(name)).running():
+        if (machine := self._container(name)).running():
             disk_faults.fail_disk(machine.folder, machine.data_disk_file, has_journal=bool(machine.spec.volumes))
 
     def _remount_disk(self, kind: str, name: str) -> None:
@@ -279,13 +284,13 @@ class LabInjector:
 
     def _skew_clock(self, kind: str, name: str) -> None:
         clock.skew_clock(
-            self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem
+            self._container(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem
         )
         self._crash_database(kind, name)
 
     def _restore_clock(self, kind: str, name: str) -> None:
         clock.restore_clock(
-            self._machine(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem
+            self._container(name).root, partial(self._run_in_host, name), Path(self._find_database_unit(name)).stem
         )
         self._crash_database(kind, name)
         self._start_database(kind, name)

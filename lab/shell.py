@@ -28,7 +28,9 @@ def build_shell_argv(
         if not namespace_exists(seat):
             raise _not_running_error(name, Text("run `govcloud lab up TOPOLOGY`", "请执行 govcloud lab up 拓扑文件"))
         return ["nsenter", f"--net={NETNS / seat}", "--", *(command or [environ.get("SHELL") or "/bin/sh"])]
-    init = find_machine(sites.values(), name).init_pid()
+    machine = find_machine(sites.values(), name)
+    machine.require_container()
+    init = machine.init_pid()
     if init is None:
         raise _not_running_error(
             name,

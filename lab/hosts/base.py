@@ -12,9 +12,10 @@ from pathlib import Path
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.text import Text
 from lab.commands import run_command
-from lab.hosts import image_setup
+from lab.hosts import image_setup, qemu_image
 from lab.hosts.recipe import BaseImageRecipe, parse_recipe
 from lab.locks import file_lock
+from lab.openstack.install import VIRTUAL_MACHINE_PACKAGES, install_packages
 from lab.processes import is_alive
 
 BUILD_TIMEOUT_S = 1200.0
@@ -26,16 +27,19 @@ ISOLATED_BUILD_PREFIX = ("setpriv", "--pdeathsig", "KILL", "unshare", "--mount",
 
 def base_image_path(cache: Path, text: str) -> Path:
     """Return the cache directory of a recipe's base image; it changes with the recipe and with the setup code."""
-    digest = hashlib.sha256(Path(image_setup.__file__).read_bytes() + text.encode())
+    setup = qemu_image.__file__ if parse_recipe(text).has_kernel else image_setup.__file__
+    digest = hashlib.sha256(Path(setup).read_bytes() + text.encode())
     return cache / f"base-{digest.hexdigest()[:12]}"
 
 
 def ensure_base_image(cache: Path, text: str) -> Path:
-    """Return the base image's directory, building it if needed; it holds the filesystem `root` and the file `user`.
+    """Return the base image's directory, building it if needed; it holds `user`, and `root` or a boot disk.
 
     Raises InputInvalid if the text is not a recipe, OutsideFailed if the build fails.
     """
     recipe = parse_recipe(text)
+    if recipe.has_kernel:
+        install_packages(VIRTUAL_MACHINE_PACKAGES)
     base = base_image_path(cache, text)
     if base.exists():
         return base
@@ -60,7 +64,10 @@ def _build(recipe: BaseImageRecipe, draft: Path) -> None:
     shutil.rmtree(draft, ignore_errors=True)
     draft.mkdir(mode=0o755)
     bootstrap_rootfs(recipe, draft / "root")
-    image_setup.set_up_image(draft / "root", recipe.user)
+    if recipe.has_kernel:
+        qemu_image.build_boot_disk(draft)
+    else:
+        image_setup.set_up_image(draft / "root", recipe.user)
     (draft / "user").write_text(recipe.user)
 
 

@@ -1,4 +1,7 @@
-"""One lab host: a systemd-nspawn container on an overlay of its base image. It runs while its cgroup has processes."""
+"""One lab host: a systemd-nspawn container on an overlay of its base image, or QEMU if that image has a kernel.
+
+It runs while its cgroup has processes.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +14,11 @@ import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from govcloud.errors import OutsideFailed
+from govcloud.errors import OutsideFailed, WrongUsage
 from govcloud.text import Text
 from lab.commands import COMMAND_TIMEOUT_S, run_command
-from lab.hosts import cgroups, disk_faults, disks, image_setup, nics
+from lab.hosts import cgroups, disk_faults, disks, image_setup, nics, qemu
+from lab.hosts.qemu_image import DISK_NAME
 from lab.hosts.seed import seed_host
 from lab.hosts.spec import AttachedVolume, MachineSpec, NicSpec, read_spec
 from lab.namespaces import NETNS, ensure_namespace, namespace_exists
@@ -22,7 +26,7 @@ from lab.namespaces import NETNS, ensure_namespace, namespace_exists
 BOOT_TIMEOUT_S = 10.0
 CONSOLE_MAX_BYTES = 256 * 1024
 POWER_OFF_SIGNAL = signal.SIGRTMIN + 4  # systemd's signal for a clean power-off
-# Joins the cgroups and runs the systemd-nspawn argv stored in a file, again after each reboot (exit code 133).
+# Joins the cgroups and runs the argv stored in a file, again after each reboot (exit code 133).
 # Finally it sets the NICs down, because a host that has powered itself off must stop answering.
 SUPERVISOR_SCRIPT = """
 namespace=$1; words=$2; base=$3; shift 3
@@ -91,6 +95,10 @@ class LabMachine:
     def spec(self) -> MachineSpec:
         return read_spec(self.folder / "spec.json")
 
+    @property
+    def is_virtual(self) -> bool:
+        return self.known and Path(self.spec.base, DISK_NAME).exists()
+
     def save(self, spec: MachineSpec) -> None:
         """Save the host's specification to its directory atomically."""
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -103,7 +111,7 @@ class LabMachine:
         return cgroups.is_populated(self.group)
 
     def init_pid(self) -> int | None:
-        """Return the PID of the host's init process, or None if it is not running."""
+        """Return the PID of the host's init process or of its QEMU, or None if it is not running."""
         for pid in cgroups.list_pids(self.group):
             with contextlib.suppress(OSError):
                 status = Path(f"/proc/{pid}/status").read_text()
@@ -112,6 +120,20 @@ class LabMachine:
                     return pid
         return None
 
+    def container_pid(self) -> int | None:
+        """Return the PID through which a running container is entered. QEMU's would lead to this machine's files."""
+        return None if self.is_virtual else self.init_pid()
+
+    def require_container(self) -> None:
+        """Raise WrongUsage for a virtual machine, whose files and processes the lab cannot reach."""
+        if self.is_virtual:
+            raise WrongUsage(
+                Text("the lab can do this only for a container", "实验环境只能对容器执行此操作"),
+                code="lab-host-virtual",
+                where=self.spec.name,
+                fix=Text("log in to this virtual machine over SSH", "请通过 SSH 登录该虚拟机"),
+            )
+
     def boot(self) -> None:
         """Start the host unless it is running, and wait for its init process; raise OutsideFailed if none appears."""
         if self.running():
@@ -119,13 +141,16 @@ class LabMachine:
         spec = self.spec
         if disk_faults.has_disk_fault(self.folder):  # the host died, or was killed with its site
             self.stop()
-        self._mount(Path(spec.base), spec.disk_gb)
+        if self.is_virtual:
+            qemu.create_disks(self.folder, spec)
+        else:
+            self._mount(Path(spec.base), spec.disk_gb)
         ensure_namespace(self.namespace)
         self._ensure_edge_namespace()
-        nics.plug_nics(self.namespace, self.edge, spec.cards)
+        nics.plug_nics(self.namespace, self.edge, spec.cards, is_virtual=self.is_virtual)
         cgroups.remove(self.group, itself=False)  # child cgroups left by a killed host would block the boot
-        cgroups.create(self.group, spec.memory_mb)
-        self._write_nspawn_argv(spec)
+        cgroups.create(self.group, spec.memory_mb + (qemu.OVERHEAD_MB if self.is_virtual else 0))
+        self._write_argv(spec)
         self._start()
 
     def _ensure_edge_namespace(self) -> None:
@@ -149,10 +174,11 @@ class LabMachine:
             seed_host(self.root, self.spec, (base / "user").read_text())
             seeded.touch()
 
-    def _write_nspawn_argv(self, spec: MachineSpec) -> None:
+    def _write_argv(self, spec: MachineSpec) -> None:
         disks.write_by_id_links(self.folder / "disk", spec.volumes)
         draft = self.folder / "words.new"
-        draft.write_bytes(b"\0".join(word.encode() for word in self._nspawn_argv(spec)))
+        argv = qemu.build_argv(self.folder, self.namespace, spec) if self.is_virtual else self._nspawn_argv(spec)
+        draft.write_bytes(b"\0".join(word.encode() for word in argv))
         draft.replace(self.folder / "words")
 
     def _nspawn_argv(self, spec: MachineSpec) -> list[str]:
@@ -215,8 +241,11 @@ class LabMachine:
         """Stop the host: allow `grace` seconds for a clean shutdown, then kill it. This ends its disk faults."""
         init = self.init_pid()
         if grace and init:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(init, POWER_OFF_SIGNAL)
+            with contextlib.suppress(OSError):  # it has just ended
+                if self.is_virtual:
+                    qemu.send_command(self.folder, "system_powerdown", {})
+                else:
+                    os.kill(init, POWER_OFF_SIGNAL)
             cgroups.wait_until_empty(self.group, grace)
         nics.set_nics_down(self.namespace)  # before the kill: a host that loses power does not close its connections
         # A process that waits for a stalled disk cannot die. It is signalled first, so that it does no further work.
@@ -261,13 +290,15 @@ class LabMachine:
         spec = self.spec
         others = [other for other in spec.volumes if other.device != volume.device]
         self._update_spec(replace(spec, volumes=(*others, volume)))
-        if init := self.init_pid():
+        if self.is_virtual and self.running():
+            qemu.plug_volume(self.folder, volume)
+        elif init := self.init_pid():
             disks.add_device_node(init, volume)
 
     def detach_volume(self, device: str) -> None:
         """Detach the volume at this device path."""
         spec = self.spec
-        init = self.init_pid()
+        init = self.container_pid()
         for volume in [volume for volume in spec.volumes if volume.device == device]:
             disk_faults.resume_disk(self.folder)
             if init:
@@ -280,7 +311,7 @@ class LabMachine:
         spec = self.spec
         self._update_spec(replace(spec, cards=(*spec.cards, nic)))
         if self.running():
-            nics.plug_nics(self.namespace, self.edge, [nic])
+            nics.plug_nics(self.namespace, self.edge, [nic], is_virtual=self.is_virtual)
 
     def detach_nic(self, port: str) -> None:
         """Detach the NIC of this Neutron port."""
@@ -307,11 +338,11 @@ class LabMachine:
     def _update_spec(self, spec: MachineSpec) -> None:
         self.save(spec)
         if self.running():
-            self._write_nspawn_argv(spec)
+            self._write_argv(spec)
 
     def journal(self, lines: int = 300) -> str:
         """Return the host's systemd journal for this boot; empty if the host is off or the journal cannot be read."""
-        init = self.init_pid()
+        init = self.container_pid()
         if init is None:
             return ""
         show = ("journalctl", "--boot", "--no-pager", f"--lines={lines}", "--output=short-monotonic")

@@ -10,6 +10,8 @@ from lab.commands import run_command
 from lab.hosts.spec import NicSpec
 from lab.namespaces import NETNS
 
+DHCP_SERVER, UNUSED_MAC = "192.0.2.1/32", "fe:00:00:00:00:01"
+
 
 def run_ip_batch(namespace: str, lines: Iterable[str]) -> None:
     """Run several `ip` commands in a namespace with a single `ip -batch` process."""
@@ -32,8 +34,8 @@ def list_devices(namespace: str, *selector: str) -> set[str]:
     return {link["ifname"] for link in links}
 
 
-def plug_nics(host: str, edge: str, nics: Iterable[NicSpec]) -> None:
-    """Create the NICs that the host lacks, and bring all of them up with their addresses and routes."""
+def plug_nics(host: str, edge: str, nics: Iterable[NicSpec], *, is_virtual: bool = False) -> None:
+    """Create the NICs that the host lacks, and bring all of them up. A virtual machine sets its own addresses."""
     have, bridges = list_devices(host), list_devices(edge)
     for nic in nics:
         if nic.bridge not in bridges:
@@ -41,9 +43,25 @@ def plug_nics(host: str, edge: str, nics: Iterable[NicSpec]) -> None:
             bridges.add(nic.bridge)
         if nic.device not in have:
             _create_veth_pair(host, edge, nic)
+        if is_virtual:
+            _connect_tap(host, nic.device, have)
+            continue
         addresses = [f"address replace {address} dev {nic.device}" for address in nic.addresses]
         routes = [f"route replace {route} dev {nic.device}" for route in nic.routes]
         run_ip_batch(host, [*addresses, f"link set {nic.device} up", *routes])
+
+
+def _connect_tap(host: str, device: str, have: set[str]) -> None:
+    """Bridge a veth to the tap device of a virtual machine, which takes over the port's MAC address."""
+    bridge, tap = f"br-{device}", f"tap-{device}"
+    missing = [
+        f"link add {bridge} type bridge forward_delay 0",
+        f"address add {DHCP_SERVER} dev {bridge}",
+        f"link set {device} address {UNUSED_MAC} master {bridge}",
+        f"tuntap add {tap} mode tap",
+        f"link set {tap} master {bridge}",
+    ]
+    run_ip_batch(host, [*(() if tap in have else missing), *(f"link set {one} up" for one in (bridge, device, tap))])
 
 
 def set_nics_down(host: str) -> None:

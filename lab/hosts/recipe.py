@@ -29,6 +29,11 @@ class BaseImageRecipe(Strict):
     user: Identifier = "debian"
     packages: Annotated[tuple[Package, ...], Field(max_length=500)] = ()
 
+    @property
+    def has_kernel(self) -> bool:
+        """Whether the image boots as a virtual machine. Without a kernel, it runs as a container."""
+        return any(name.startswith("linux-image-") for name in self.packages)
+
 
 def find_recipes(cloud: Cloud, topology: Path) -> list[Path]:
     """Return the topology's image files that are base image recipes (YAML); other image files are for real clouds."""

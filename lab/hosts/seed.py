@@ -5,9 +5,11 @@ from __future__ import annotations
 import base64
 import json
 import shutil
+from ipaddress import IPv4Interface
 from pathlib import Path
 
-from lab.hosts.spec import MachineSpec
+from lab.commands import run_command
+from lab.hosts.spec import MachineSpec, NicSpec
 
 NOCLOUD_SEED_DIR = Path("var/lib/cloud/seed/nocloud")
 CLOUD_INIT_DISABLED = Path("etc/cloud/cloud-init.disabled")
@@ -34,6 +36,26 @@ def seed_host(root: Path, spec: MachineSpec, user: str) -> None:
 def _metadata(spec: MachineSpec) -> dict[str, object]:
     keys = [spec.key] if spec.key else []
     return {**spec.metadata, "instance-id": spec.uuid, "local-hostname": spec.name, "public-keys": keys}
+
+
+def write_config_drive(file: Path, spec: MachineSpec) -> None:
+    """Write the disk from which cloud-init in a virtual machine reads the same data, in Nova's format."""
+    folder = file.with_suffix("") / "openstack/latest"
+    keys = {"default": spec.key} if spec.key else {}
+    links = [{"id": nic.tap, "type": "bridge", "ethernet_mac_address": nic.mac, "mtu": nic.mtu} for nic in spec.cards]
+    networks = [{"id": nic.device, "link": nic.tap} | _describe_addressing(nic) for nic in spec.cards]
+    _write_file(folder / "meta_data.json", json.dumps({"uuid": spec.uuid, "hostname": spec.name, "public_keys": keys}))
+    _write_file(folder / "network_data.json", json.dumps({"links": links, "networks": networks}))
+    if spec.user_data:
+        _write_file(folder / "user_data", base64.b64decode(spec.user_data))
+    run_command("genisoimage", "-quiet", "-rock", "-volid", "config-2", "-output", file, file.with_suffix(""))
+
+
+def _describe_addressing(nic: NicSpec) -> dict[str, str]:
+    if nic.gateway:
+        return {"type": "ipv4_dhcp"}
+    address = IPv4Interface(nic.addresses[0])
+    return {"type": "ipv4", "ip_address": str(address.ip), "netmask": str(address.netmask)}
 
 
 def _authorise_key(root: Path, key: str, user: str) -> None:

@@ -11,6 +11,8 @@ from typing import Any
 
 DEFAULT_MTU = 1500
 DEFAULT_DISK_GB = 10
+DEFAULT_CDROM_BUS = "sata"
+"""Nova's choice for a q35 machine whose image does not have the property hw_cdrom_bus."""
 
 
 @dataclass(frozen=True)
@@ -34,6 +36,10 @@ class NicSpec:
     @property
     def bridge(self) -> str:
         return f"br-{self.network[:11]}"
+
+    @property
+    def gateway(self) -> str:
+        return next((route.split()[-1] for route in self.routes if route.startswith("default ")), "")
 
 
 @dataclass(frozen=True)
@@ -68,6 +74,7 @@ class MachineSpec:
     cards: tuple[NicSpec, ...]
     volumes: tuple[AttachedVolume, ...] = ()
     disk_gb: int = DEFAULT_DISK_GB
+    cdrom_bus: str = DEFAULT_CDROM_BUS
 
     @property
     def address(self) -> str:

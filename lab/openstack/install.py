@@ -7,7 +7,7 @@ import hashlib
 import importlib.util
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -48,11 +48,18 @@ REQUIRED_PACKAGES = (
     RequiredPackage(Path("/usr/bin/mmdebstrap"), "mmdebstrap"),
     RequiredPackage(FAKETIME, "libfaketime"),
 )
+VIRTUAL_MACHINE_PACKAGES = (
+    RequiredPackage(Path("/usr/bin/qemu-system-x86_64"), "qemu-system-x86"),
+    RequiredPackage(Path("/usr/bin/qemu-img"), "qemu-utils"),
+    RequiredPackage(Path("/usr/bin/genisoimage"), "genisoimage"),
+    RequiredPackage(Path("/usr/sbin/dnsmasq"), "dnsmasq-base"),
+    RequiredPackage(Path("/sbin/sfdisk"), "fdisk"),
+)
 
 
-def missing_packages() -> list[str]:
+def missing_packages(needs: Iterable[RequiredPackage] = REQUIRED_PACKAGES) -> list[str]:
     """Return the Debian packages that are still to be installed."""
-    return [need.package for need in REQUIRED_PACKAGES if not need.path.exists()]
+    return [need.package for need in needs if not need.path.exists()]
 
 
 @contextlib.contextmanager
@@ -69,9 +76,9 @@ def _no_daemons() -> Iterator[None]:
         POLICY_RC.unlink(missing_ok=True)
 
 
-def install_packages() -> list[str]:
+def install_packages(needs: Iterable[RequiredPackage] = REQUIRED_PACKAGES) -> list[str]:
     """Install the missing Debian packages and return their names; touches nothing when none is missing."""
-    missing = missing_packages()
+    missing = missing_packages(needs)
     if missing:
         quiet = {"DEBIAN_FRONTEND": "noninteractive"}
         with _no_daemons():

@@ -22,7 +22,7 @@ from govlab.hosts import DeclaredCapacityDriver
 from govlab.watch import HostStopWatcher
 from lab.hosts import cgroups, disks
 from lab.hosts.machine import LabMachine
-from lab.hosts.spec import DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, read_volumes
+from lab.hosts.spec import DEFAULT_CDROM_BUS, DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, read_volumes
 from lab.power_state import INTERRUPTED_MARKER
 
 MARK = "govcloud_service"
@@ -114,6 +114,7 @@ class BootingHost(DeclaredCapacityDriver):
             cards=tuple(read_nic(index, vif) for index, vif in enumerate(network_info or ())),
             volumes=read_volumes(block_device_info),
             disk_gb=server.flavor.root_gb or DEFAULT_DISK_GB,
+            cdrom_bus=server.system_metadata.get("image_hw_cdrom_bus", DEFAULT_CDROM_BUS),
         )
 
     def power_on(self, context: Any, instance: objects.Instance, network_info: Any, *args: Any, **kwargs: Any) -> None:
