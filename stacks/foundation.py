@@ -78,6 +78,7 @@ class Foundation(pulumi.ComponentResource):
             min_disk_gb=image.min_disk_gb,
             min_ram_mb=image.min_ram_mb,
             visibility="public",
+            properties=names.CONFIG_DRIVE_PROPERTIES,
             opts=options,
         )
         return made.id

@@ -8,6 +8,8 @@ from topology.model import FlavorSize
 
 PROJECT = "govcloud"
 FOUNDATION = "foundation"
+CONFIG_DRIVE_PROPERTIES = {"hw_cdrom_bus": "scsi", "hw_scsi_model": "virtio-scsi"}
+"""Without these image properties, a q35 machine gets its config drive by SATA, which Debian's cloud kernel lacks."""
 _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 

@@ -153,6 +153,7 @@ class GlanceImage:
     min_ram_mb: int = 0
     machine: str = ""
     """The processor architecture in the image's properties, such as `aarch64`; empty if they name none."""
+    cdrom_bus: str = ""
 
 
 FileKind = Literal["qcow2", "disk", "recipe", "other", "missing"]

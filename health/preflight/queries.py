@@ -256,9 +256,8 @@ def _find_image_by_id(apis: OpenStackReader, image_id: str) -> Iterable[Mapping[
 def _parse_image(raw: Mapping[str, Any]) -> GlanceImage:
     machine = raw.get("hw_architecture") or raw.get("architecture") or ""
     limits = raw.get("min_disk") or 0, raw.get("min_ram") or 0
-    return GlanceImage(
-        raw["id"], raw["name"] or "", raw["status"], raw["visibility"], raw.get("disk_format") or "", *limits, machine
-    )
+    texts = raw["id"], raw["name"] or "", raw["status"], raw["visibility"], raw.get("disk_format") or ""
+    return GlanceImage(*texts, *limits, machine, raw.get("hw_cdrom_bus") or "")
 
 
 FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from govcloud.text import Text
-from health.preflight.check import PreflightCheck, PreflightFinding, failed
+from health.preflight.check import PreflightCheck, PreflightFinding, failed, noted
 from health.preflight.facts import GlanceImage, ImageFile, SiteFacts, require_fact
 from health.preflight.requirements import SiteRequirements
-from stacks.names import is_uuid
+from stacks.names import CONFIG_DRIVE_PROPERTIES, is_uuid
 from topology.model import Image
 from topology.model.releases import MACHINES
 
@@ -67,6 +67,20 @@ def _check_glance_image(
         )
     yield from _check_architecture(name, needs.images[name], image)
     yield from _check_flavor_sizes(needs, name, image.min_disk_gb, image.min_ram_mb)
+    yield from _check_config_drive(needs.images[name], image)
+
+
+def _check_config_drive(declared: Image, image: GlanceImage) -> Iterator[PreflightFinding]:
+    """Yield only a note, because no API tells a site's default machine type or an image's kernel."""
+    if declared.architecture == "amd64" and image.cdrom_bus in {"", "sata"}:
+        options = " ".join(f"--property {key}={value}" for key, value in CONFIG_DRIVE_PROPERTIES.items())
+        command = f"openstack image set {options} {image.id}"
+        observed = Text(
+            f"on q35 machines, {image.name} gets its config drive by SATA; Debian's cloud kernel cannot read that, "
+            "so the servers of a test failover would get no address",
+            f"在 q35 机型上，{image.name} 的配置驱动器经 SATA 连接；Debian 云内核无法读取，测试服务器将得不到地址",
+        )
+        yield noted(observed, Text(command, command))
 
 
 def _check_architecture(name: str, declared: Image, image: GlanceImage) -> Iterator[PreflightFinding]:

@@ -130,3 +130,11 @@ def test_risks_that_do_not_stop_a_deployment_are_notes(check: str, facts: Any, n
     spare = (*BASELINE.hosts, ComputeHost("h4", "nova", up=True))
     result = town.result(check, town.needs(), **{"hosts": spare, **facts})
     assert (result.verdict, sum(finding.is_note for finding in result.findings)) == (Verdict.PASS, notes)
+
+
+@pytest.mark.parametrize(("bus", "is_noted"), [("", True), ("sata", True), ("scsi", False)])
+def test_image_whose_config_drive_may_be_unreadable_gets_a_note(bus: str, is_noted: bool) -> None:
+    """It is no failure, because the site's machine type and the image's kernel are unknown."""
+    result = town.result("P08", town.needs(STORED), files={}, images=(replace(IMAGE, cdrom_bus=bus),))
+    assert result.verdict is Verdict.PASS
+    assert any("hw_cdrom_bus=scsi" in one.site_request.en for one in result.findings) is is_noted

@@ -102,7 +102,7 @@ def result(check: str, needed: SiteRequirements, **facts: Any) -> PreflightResul
     return evaluate_check(definition, needed, replace(BASELINE, **facts))
 
 
-IMAGE = GlanceImage("img-1", "debian", "active", "public", "qcow2", 3, 512)
+IMAGE = GlanceImage("img-1", "debian", "active", "public", "qcow2", 3, 512, cdrom_bus="scsi")
 
 
 def without(kind: str) -> dict[str, ApiVersion]:
