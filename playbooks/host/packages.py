@@ -12,6 +12,8 @@ REPAIR_STEPS = (FINISH_INTERRUPTED, (*APT, "update"))
 """What to run before an installation that has failed is tried once more."""
 INSTALL_ENVIRONMENT = {"DEBIAN_FRONTEND": "noninteractive", "SYSTEMD_OFFLINE": "1"}
 """SYSTEMD_OFFLINE avoids a daemon-reload for each package, so the caller must reload systemd when it needs to."""
+FLUSH = ("sync", "--file-system", "/etc", "/usr", "/var")
+"""dpkg flushes only a package's own files, and not what its scripts write, such as settings, users and certificates."""
 QUERY_TIMEOUT_S = 600
 
 

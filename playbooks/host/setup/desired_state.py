@@ -19,6 +19,7 @@ from typing import Any
 from playbooks.host.files import read_json, replace_file, set_marker
 from playbooks.host.packages import (
     FINISH_INTERRUPTED,
+    FLUSH,
     INSTALL,
     INSTALL_ENVIRONMENT,
     REPAIR_STEPS,
@@ -46,9 +47,11 @@ def install_packages(packages: list[str], *, dry: bool) -> list[str]:
     If the installation fails, finish any interrupted dpkg run, update the package lists and try once more.
     """
     missing = list_missing_packages(packages)
-    if missing and not dry and run_command([*INSTALL, *missing]).returncode:
-        for argv in (*REPAIR_STEPS, (*INSTALL, *missing)):
-            run_checked(list(argv))
+    if missing and not dry:
+        if run_command([*INSTALL, *missing]).returncode:
+            for argv in (*REPAIR_STEPS, (*INSTALL, *missing)):
+                run_checked(list(argv))
+        flush_system()
     return missing
 
 
@@ -172,6 +175,7 @@ def run_handlers(pending: list[Any], kind: str) -> list[Any]:
         return pending
     for _, what in mine:
         run_checked(what if kind == "run" else ["systemctl", "restart", what])
+    flush_system()
     save_pending(rest)
     return rest
 
@@ -199,6 +203,8 @@ def ensure_units(units: dict[str, list[str]], planned: Collection[str] = (), *, 
         for verb in todo:
             # Without --no-reload, `enable` would reload all units.
             run_checked(["systemctl", *(["--no-reload"] if verb == "enable" else []), verb, unit])
+        if "enable" in todo:
+            flush_system()
         if inputs_changed:
             replace_file(record, found)
     return done
@@ -210,7 +216,13 @@ def retire_units(units: list[str], *, dry: bool) -> list[str]:
     for unit in () if dry else served:
         run_checked(["systemctl", "disable", "--now", unit])
         (RUNS_WITH / unit).unlink()
+        flush_system()
     return [f"disable {unit}" for unit in served]
+
+
+def flush_system() -> None:
+    """Flush what other programs wrote. No later run would notice that a power cut has emptied their files."""
+    run_checked(list(FLUSH))
 
 
 def query_systemctl(*args: str) -> str:

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from playbooks.host.files import replace_file, set_marker
-from playbooks.host.packages import APT, FINISH_INTERRUPTED
+from playbooks.host.packages import APT, FINISH_INTERRUPTED, FLUSH
 
 APPLICATION_SETTINGS = Path("/etc/govcloud/application")
 # Records the previous versions and the start time. It exists until the host is known to be healthy.
@@ -118,6 +118,7 @@ def apply() -> None:
     journal["was"] = old | journal["was"]
     write_journal(journal)
     run(*UPGRADE)
+    run(*FLUSH)
     if any(name.startswith("linux-image-") for name in journal["was"]):
         REBOOT.touch()
     restart_stale_units(journal)
@@ -134,6 +135,7 @@ def undo() -> None:
         listed = set(re.findall(r"(\S+) \| +(\S+) \|", run("apt-cache", "madison", "apt", *journal["was"])))
         back = [f"{name}={version}" for name, version in journal["was"].items() if (name, version) in listed]
         run(*APT, "install", "--allow-downgrades", "--no-remove", *back)
+        run(*FLUSH)
         restart_stale_units(journal)
         print(*(name for name, version in journal["was"].items() if (name, version) not in listed))
     done()

@@ -42,6 +42,10 @@
         cmd: sha256sum --check --quiet ../{{ repository_name }}.sums
         chdir: "{{ repository_home }}/{{ repository_name }}"
       changed_when: false
+    - name: Flush the new bundle, so that a power cut cannot leave empty packages
+      govcloud_run:
+        argv: [sync, --file-system, "{{ repository_home }}"]
+      changed_when: false
   always:
     - name: Remove the archive
       ansible.builtin.file:
