@@ -6,6 +6,7 @@ import json
 import os
 import re
 import secrets
+import subprocess
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,6 +16,7 @@ from functools import cached_property
 from pathlib import Path
 from threading import Event, Thread
 from typing import Any
+from urllib.parse import quote, urlsplit
 
 import psycopg
 import yaml
@@ -138,6 +140,21 @@ class ApplicationCity:
         """Connect to an application's database `db` with the details that its department gets."""
         url = values["db"]["multi_host_url"]
         return psycopg.connect(url, sslrootcert=str(self.ca_file), autocommit=True, **overrides)
+
+    def send_s3_request(self, values: dict[str, Any], name: str, *options: str) -> tuple[str, str]:
+        """Send a request with curl's own S3 signing, and return the body and the status."""
+        bucket, endpoint = values["docs"], urlsplit(values["docs"]["endpoint"])
+        argv = (
+            *("curl", "-sS", "--noproxy", "*", "--config", "-", "--write-out", "\n%{http_code}", *options),
+            *("--cacert", str(self.ca_file), "--resolve", f"{endpoint.netloc}:{bucket['addresses'][0]}"),
+            *("--aws-sigv4", f"aws:amz:{bucket['region']}:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"),
+        )
+        # The access key contains a colon, which curl's --user would take for the start of the password.
+        login = ":".join(quote(bucket[key], safe="") for key in ("access_key", "secret_key"))
+        config = f'url = "https://{login}@{endpoint.netloc}/{bucket["bucket"]}/{name}"'
+        output = subprocess.run(argv, input=config, capture_output=True, text=True, check=True, timeout=60).stdout
+        body, _, status = output.rpartition("\n")
+        return body, status
 
     def add_application(self, department: str, key: str, source: str | Path, *options: str) -> float | None:
         """Add and deploy an application. Return the seconds until its first record, or None if it was declared before."""

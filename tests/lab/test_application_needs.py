@@ -6,12 +6,10 @@ GOVCLOUD_TEST_TOPOLOGY has the same meaning as in test_applications.py. The test
 from __future__ import annotations
 
 import secrets
-import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import quote, urlsplit
 
 import psycopg
 import pytest
@@ -49,21 +47,6 @@ class Tenants:
     def run_on_server(self, instance: ApplicationInstance, *argv: str) -> None:
         """Run a command as the department would. Its servers have the same name at each site."""
         self.city.run_on(f"{instance.site}/{instance.name.removesuffix(f'.{instance.site}')}", *argv)
-
-    def send_s3_request(self, values: dict[str, Any], name: str, *options: str) -> tuple[str, str]:
-        """Send a request with curl's own S3 signing, and return the body and the status."""
-        bucket, endpoint = values["docs"], urlsplit(values["docs"]["endpoint"])
-        argv = (
-            *("curl", "-sS", "--noproxy", "*", "--config", "-", "--write-out", "\n%{http_code}", *options),
-            *("--cacert", str(self.city.ca_file), "--resolve", f"{endpoint.netloc}:{bucket['addresses'][0]}"),
-            *("--aws-sigv4", f"aws:amz:{bucket['region']}:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"),
-        )
-        # The access key contains a colon, which curl's --user would take for the start of the password.
-        login = ":".join(quote(bucket[key], safe="") for key in ("access_key", "secret_key"))
-        config = f'url = "https://{login}@{endpoint.netloc}/{bucket["bucket"]}/{name}"'
-        output = subprocess.run(argv, input=config, capture_output=True, text=True, check=True, timeout=60).stdout
-        body, _, status = output.rpartition("\n")
-        return body, status
 
 
 @pytest.fixture(scope="module")
@@ -116,9 +99,9 @@ def test_self_managed_application_is_drilled(tenants: Tenants) -> None:
 
 def test_bucket_belongs_to_one_application(tenants: Tenants) -> None:
     """Both buckets have the same name, in different accounts."""
-    assert tenants.send_s3_request(tenants.registry, "deed", "-X", "PUT", "--data-binary", "signed")[1] == "200"
-    assert tenants.send_s3_request(tenants.registry, "deed") == ("signed", "200")
-    assert tenants.send_s3_request(tenants.neighbour, "deed")[1] == "404"
+    assert tenants.city.send_s3_request(tenants.registry, "deed", "-X", "PUT", "--data-binary", "signed")[1] == "200"
+    assert tenants.city.send_s3_request(tenants.registry, "deed") == ("signed", "200")
+    assert tenants.city.send_s3_request(tenants.neighbour, "deed")[1] == "404"
 
 
 def test_application_that_exhausts_its_connections_affects_no_other(tenants: Tenants) -> None:

@@ -1,0 +1,129 @@
+"""Each role on a virtual machine with the packages of Debian's cloud image: its deployment, and a power cut."""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import itertools
+import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from threading import Event, Thread
+
+import psycopg
+import pymysql
+import pytest
+
+from govcloud.polling import wait_until
+from health.probes.host_commands import CommandFailed
+from tests.lab.virtual.town import APPLICATION, CLIENT, FOLDER, Selection, VirtualTown, open_town
+
+pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(5400)]
+
+TOWNS = {
+    "postgresql": Selection(("records", "quorum"), ("packages", "files", "entrance")),
+    "mysql": Selection(("content",), ("packages", "files", "entrance")),
+    "object-store": Selection(("files", "entrance", "watch"), ("packages",)),
+    "application": Selection(
+        (APPLICATION, "caches"), ("packages", "files", "entrance", "records", "quorum"), ("south", "away")
+    ),
+}
+UNFLUSHED = "/var/tmp/unflushed"
+CREATE, INSERT, SELECT = "CREATE TABLE ledger (id int PRIMARY KEY)", "INSERT INTO ledger VALUES (%s)", "TABLE ledger"
+
+
+@dataclass(frozen=True)
+class Client:
+    """Writes a number, or raises if that is not acknowledged. `select_present` returns those that can be read."""
+
+    write: Callable[[int], object]
+    select_present: Callable[[set[int]], set[int]]
+    minimum_writes: int = 100
+
+
+def open_sql_client(connect: Callable, stack: ExitStack) -> Client:
+    cursor = stack.enter_context(connect()).cursor()
+    cursor.execute(CREATE)
+
+    def select_present(_numbers: set[int]) -> set[int]:
+        with connect() as connection, connection.cursor() as rows:
+            rows.execute(SELECT)
+            return {number for (number,) in rows.fetchall()}
+
+    return Client(lambda number: cursor.execute(INSERT, [number]), select_present)
+
+
+def open_client(name: str, town: VirtualTown, stack: ExitStack) -> Client:
+    (values,) = town.read_values(CLIENT)
+    if name == "postgresql":
+        return open_sql_client(lambda: town.connect(values, connect_timeout="60"), stack)
+    if name == "mysql":
+        login = {key: values["db"][key] for key in ("port", "user", "password")}
+        login |= {"host": values["db"]["addresses"][0], "database": values["db"]["name"]}
+        tls = {"ca": str(town.ca_file), "check_hostname": False}
+        return open_sql_client(lambda: pymysql.connect(**login, ssl=tls, autocommit=True, read_timeout=120), stack)
+    if name == "object-store":
+        return Client(
+            lambda number: town.send_s3_request(values, str(number), "--fail", "-X", "PUT", "-d", str(number)),
+            lambda numbers: {one for one in numbers if town.send_s3_request(values, str(one)) == (str(one), "200")},
+            minimum_writes=20,
+        )
+    host = town.read_application(APPLICATION).instances[0].name
+    shell = (host, "runuser", "-u", "pdns", "--", "sh", "-c")
+    return Client(
+        lambda number: town.run_on(*shell, f"echo {number} | dd of={FOLDER}/{number} conv=fsync"),
+        lambda _numbers: set(map(int, town.run_on(*shell, f"cat {FOLDER}/[0-9]*").split())),
+        minimum_writes=5,
+    )
+
+
+@contextmanager
+def keep_writing(client: Client) -> Iterator[set[int]]:
+    """Yield the acknowledged numbers, while more are written until the first failure."""
+    acknowledged, stop = set(), Event()
+
+    def write() -> None:
+        with suppress(psycopg.Error, pymysql.Error, subprocess.SubprocessError, CommandFailed):
+            for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+                client.write(number)
+                acknowledged.add(number)
+
+    (writer := Thread(target=write, daemon=True)).start()
+    try:
+        wait_until(lambda: len(acknowledged) >= client.minimum_writes or not writer.is_alive(), 300, 0.2)
+        assert writer.is_alive()
+        assert len(acknowledged) >= client.minimum_writes
+        yield acknowledged
+    finally:
+        stop.set()
+
+
+def list_installed_files(town: VirtualTown, host: str) -> set[str]:
+    """Return the links and the files that are not empty. Python writes its caches again if they are lost."""
+    find = "find /etc /usr /opt /var/lib/dpkg /var/lib/apt -name __pycache__ -prune -o ! -type d ! -empty -print"
+    packed = town.run_on(host, "sh", "-c", f"{find} | gzip -1 | base64")
+    return set(gzip.decompress(base64.b64decode(packed)).decode().splitlines())
+
+
+@pytest.mark.parametrize("name", TOWNS)
+def test_roles_survive_a_power_cut(name: str) -> None:
+    """The power fails right after the deployment, under writes. An unflushed file shows that it does lose data."""
+    with open_town(TOWNS[name]) as town, ExitStack() as stack:
+        print(f"deployed in {town.deploy().seconds:.0f} s")
+        guests, client = town.list_guests(), open_client(name, town, stack)
+        assert len(guests) >= len(TOWNS[name].virtual)
+        installed = {host: list_installed_files(town, host) for host in guests}
+        for host in guests:
+            town.run_on(host, "sh", "-c", f"echo present >> {UNFLUSHED}")
+        with keep_writing(client) as acknowledged:
+            town.cut_power()
+        town.restore_power()
+
+        assert not acknowledged - client.select_present(acknowledged)
+        print(f"all {len(acknowledged)} acknowledged writes were kept")
+        for host in guests:
+            assert "present" not in town.run_on(host, "sh", "-c", f"cat {UNFLUSHED} || true")
+            assert not sorted(installed[host] - list_installed_files(town, host))
+            assert not town.run_on(host, "systemctl", "--failed", "--no-legend")
+        assert {row["verdict"] for row in town.deploy("--json").document["verify"]["rows"]} == {"pass"}
