@@ -133,7 +133,7 @@ def test_risks_that_do_not_stop_a_deployment_are_notes(check: str, facts: Any, n
 
 
 @pytest.mark.parametrize(("bus", "is_noted"), [("", True), ("sata", True), ("scsi", False)])
-def test_image_whose_config_drive_may_be_unreadable_gets_a_note(bus: str, is_noted: bool) -> None:
+def test_image_whose_config_drive_may_be_unreadable_gets_a_note(bus: str, *, is_noted: bool) -> None:
     """It is no failure, because the site's machine type and the image's kernel are unknown."""
     result = town.result("P08", town.needs(STORED), files={}, images=(replace(IMAGE, cdrom_bus=bus),))
     assert result.verdict is Verdict.PASS

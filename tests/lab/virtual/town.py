@@ -27,7 +27,6 @@ NEEDS = {
     "records": {"db": {"database": "records"}},
     "content": {"db": {"database": "content"}},
     "files": {"docs": {"bucket": "files", "size_gb": 1}},
-    "caches": {"sessions": {"cache": "caches", "memory_mb": 64}},
 }
 
 
@@ -64,6 +63,7 @@ class Selection:
             with city.edit() as data:
                 needs = data["departments"]["petitions"]["applications"]["zones"]["needs"]
                 needs["exports"] = {"folder": FOLDER, "store": "files", "size_gb": 1}
+                needs["sessions"] = {"cache": "caches", "memory_mb": 64}
 
     def upload_images(self, city: DeployedCity) -> None:
         fields = {"disk_format": "raw", "container_format": "bare", "visibility": "public"}

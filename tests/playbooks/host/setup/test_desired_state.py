@@ -29,6 +29,7 @@ def pending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(desired_state, "REPEATED", tmp_path / "state" / "repeated.json")
     monkeypatch.setattr(desired_state, "RUNS_WITH", tmp_path / "state" / "runs-with")
     monkeypatch.setattr(unit_inputs, "WRITES", tmp_path / "state" / "writes.json")
+    monkeypatch.setattr(desired_state, "FLUSH", ("true",))  # it would wait for every other test's writes
     return desired_state.PENDING
 
 
@@ -332,3 +333,15 @@ def test_digest_of_inputs_is_the_one_that_deployed_hosts_recorded(tmp_path: Path
 
     for inputs in ([str(file)], [str(tmp_path), str(tmp_path / "missing")]):
         assert unit_inputs.hash_inputs(inputs) + unit_inputs.describe_writes(inputs) == recorded
+
+
+def test_handler_stays_pending_until_its_output_is_flushed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise a power cut could lose the output, and keep the record that the handler has run."""
+    file = settings(tmp_path, run=["touch", str(output := tmp_path / "output")])
+    with monkeypatch.context() as failing:
+        failing.setattr(desired_state, "FLUSH", ("false",))
+        with pytest.raises(SystemExit):
+            ensure_files([file], dry=False)
+    output.unlink()
+    assert ensure_files([file], dry=False) == []
+    assert output.exists()
