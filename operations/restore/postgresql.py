@@ -270,7 +270,7 @@ def _verify_repository(
 def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str, restored: DatabaseStats) -> str:
     """Load a dump into a temporary database on the primary, as --put-back would. Return "database" or "sample".
 
-    The load runs the database's own functions as a superuser, so it must not happen on the shared repository host.
+    The load runs the database's own functions, so it must not happen on the shared repository host.
     """
     if (primary := service.find_primary()) is None:
         raise build_no_primary_error(service)

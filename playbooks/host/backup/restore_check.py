@@ -23,8 +23,9 @@ from playbooks.host.backup.restore_process import (
     run,
     run_while_progressing,
 )
+from playbooks.host.backup.restore_reader import TableReader, build_reader
 from playbooks.host.backup.restore_replay import replay_wal
-from playbooks.host.backup.restore_tables import REFUSE_VIEWS, checksum_query, literal
+from playbooks.host.backup.restore_tables import checksum_query, literal
 from playbooks.host.paths import ARCHIVE_QUEUE, PROGRAMS
 
 # Materialized views are left out: they cannot be locked, and their content is derived from the tables.
@@ -44,18 +45,21 @@ def query(database: str, text: str, socket: Path | None = None) -> str:
     psql = ["psql", "-qAtX", "-v", "ON_ERROR_STOP=1", *(["-h", str(socket)] if socket else [])]
     # A database's owner chooses its search path and default role, and must not choose what a superuser runs.
     named = "SET application_name = 'govcloud-restore-check'; SET search_path = pg_catalog; SET role = none;"
-    named += f"SET standard_conforming_strings = on; {REFUSE_VIEWS};\n"
+    named += (
+        "SET standard_conforming_strings = on; SET client_encoding = UTF8; SET default_transaction_read_only = off;\n"
+    )
     measure = partial(measure_backends, [*psql, "-d", "dbname=postgres application_name=govcloud-restore-check"])
     return run_while_progressing([*psql, "-d", database], measure, named + text).strip()
 
 
-def build_checksum_query(table: str) -> str:
+def build_checksum_query(reader: TableReader, table: str) -> str:
     """Return the query for a table's quoted name, row count and order-independent checksum."""
     columns = f"{literal(table)}, result -> 'rows', result -> 'checksum'"
-    return f"SELECT json_build_array({columns}) FROM ({checksum_query(table, {})}) AS results (result);"
+    checksum = reader.confine_query(table, checksum_query(table, {}), "jsonb")
+    return f"SELECT json_build_array({columns}) FROM ({checksum}) AS results (result);"
 
 
-def build_mark_script(tables: list[str], point: str) -> str:
+def build_mark_script(reader: TableReader, tables: list[str], point: str) -> str:
     """Return the SQL that creates a restore point and checksums the tables exactly as of that point.
 
     Writers are blocked only while the point is created: the rollback releases the locks but keeps the snapshot.
@@ -66,7 +70,7 @@ def build_mark_script(tables: list[str], point: str) -> str:
             f"{lock_out_writers(tables)};",
             f"SELECT pg_create_restore_point('{point}') IS NULL;",
             "ROLLBACK TO held;",
-            *map(build_checksum_query, tables),
+            *(build_checksum_query(reader, table) for table in tables),
             "COMMIT;",
         ]
     )
@@ -110,7 +114,9 @@ def mark_database(database: str, tables: list[str], prefix: str) -> dict[str, ob
     Each restore point gets a unique name, because recovery stops at the first point with the requested name.
     """
     point = f"{prefix}-{time.monotonic_ns()}"
-    return {"point": point, "tables": parse_checksums(query(database, build_mark_script(tables, point)))}
+    reader = build_reader(partial(query, database))
+    script = reader.preamble + build_mark_script(reader, tables, point)
+    return {"point": point, "tables": parse_checksums(query(database, script))}
 
 
 def await_archive(last: str) -> None:
@@ -199,7 +205,9 @@ class ScratchServer:
 
     def read_checksums(self, database: str) -> Checksums:
         tables = json.loads(self.query(database, TABLES).strip() or "[]") or []
-        return parse_checksums(self.query(database, "\n".join(map(build_checksum_query, tables))))
+        reader = build_reader(partial(self.query, database))
+        script = "\n".join(build_checksum_query(reader, table) for table in tables)
+        return parse_checksums(self.query(database, reader.preamble + script))
 
 
 def restore(stanza: str, repository: Path, folder: Path, marked: dict[str, dict[str, Any]]) -> dict[str, object]:

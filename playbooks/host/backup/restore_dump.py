@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Sequence
 from threading import Event, Lock, Thread
@@ -15,23 +16,21 @@ from playbooks.host.backup.restore_objects import (
     select_references,
 )
 from playbooks.host.backup.restore_process import Failed, run, start
-from playbooks.host.backup.restore_tables import SESSION, TABLES, Server
+from playbooks.host.backup.restore_tables import SESSION, TABLES, Server, literal
 from playbooks.host.paths import PROGRAMS
 
 SAMPLE_ROWS = 100
 HEARTBEAT_SECONDS = 10
 # Generated columns are computed by the load. A sample cannot satisfy foreign keys, so tables that have one are emptied
 # before the keys are added. An extension fills its own tables.
-SAMPLE_SCRIPT = f"""
-SELECT format('SELECT %L', format('COPY %s (%s) FROM stdin;', name, columns)),
-    format('COPY (SELECT %s FROM ONLY %s LIMIT {SAMPLE_ROWS}) TO stdout', columns, name), $$SELECT '\\.'$$,
-    (SELECT format('SELECT %L', format('TRUNCATE ONLY %s;', name)) FROM pg_constraint
-        WHERE conrelid = name::regclass AND contype = 'f' LIMIT 1)
+SAMPLED_TABLES = f"""
+SELECT coalesce(json_agg(json_build_array(name, columns,
+    EXISTS (SELECT FROM pg_constraint WHERE conrelid = name::regclass AND contype = 'f'))), '[]')
 FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
     SELECT string_agg(quote_ident(attname), ', ') AS columns FROM pg_attribute
     WHERE attrelid = name::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = '') AS listed
 WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL AND NOT EXISTS (
-    SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = name::regclass AND deptype = 'e') \\gexec
+    SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = name::regclass AND deptype = 'e')
 """
 
 
@@ -46,17 +45,18 @@ def dump(socket: str, database: str, action: str, *tables: str) -> None:
     if action == "replace-rows":
         sequences = server.ask("SELECT oid::regclass FROM pg_class WHERE relkind = 'S'", database).splitlines()
         options += ["--data-only", *(f"--exclude-table-data={sequence}" for sequence in sequences)]
-    references = [] if tables else [ALL_OBJECTS]
+    references, reader = [] if tables else [ALL_OBJECTS], server.build_reader(database, is_copy=True)
     for table in tables:
-        references += select_references(table, server.describe_tables(database, table)[table]["references"] or ())
+        queries = select_references(table, server.describe_tables(database, table)[table]["references"] or ())
+        references += (reader.confine_query(table, query, "oid") for query in queries)
     if action != "objects":
         _forward_output([*pg_dump, *options])
     if references:
-        _dump_objects(server, database, references)
+        _dump_objects(server, database, reader.preamble, references)
     sys.exit(0)
 
 
-def _dump_objects(server: Server, database: str, references: Sequence[str]) -> None:
+def _dump_objects(server: Server, database: str, preamble: str, references: Sequence[str]) -> None:
     """Dump PostgreSQL's large objects to standard output.
 
     Finding them scans whole tables, so empty lines are written meanwhile to show the loader that the dump is alive.
@@ -73,7 +73,7 @@ def _dump_objects(server: Server, database: str, references: Sequence[str]) -> N
 
     write(REQUIRE_OBJECT)
     Thread(target=send_heartbeats, daemon=True).start()
-    script = SESSION + COPY_SCRIPT.format(select_objects(references))
+    script = SESSION + preamble + COPY_SCRIPT.format(select_objects(references))
     with start([*server.psql(database), "-v", "FETCH_COUNT=100"]) as psql:
         assert psql.stdin and psql.stdout and psql.stderr  # noqa: PT018 - narrows their types
         with psql.stdin:
@@ -87,8 +87,13 @@ def _dump_objects(server: Server, database: str, references: Sequence[str]) -> N
 
 def _dump_sample(server: Server, database: str, pg_dump: Sequence[str]) -> None:
     _forward_output([*pg_dump, "--schema-only", "--section=pre-data"])
-    _forward_output(server.psql(database), SESSION + SAMPLE_SCRIPT)
-    rest = run([*pg_dump, "--schema-only", "--section=post-data"])
+    reader, script, emptying = server.build_reader(database, is_copy=True), "", ""
+    for name, columns, has_foreign_key in json.loads(server.ask(SAMPLED_TABLES, database)):
+        copy = reader.build_copy(name, columns, f"LIMIT {SAMPLE_ROWS}")
+        script += f"SELECT {literal(f'COPY {name} ({columns}) FROM stdin;')}; {copy}; SELECT '\\.';\n"
+        emptying += f"TRUNCATE ONLY {name};\n" if has_foreign_key else ""
+    _forward_output(server.psql(database), SESSION + reader.preamble + script)
+    rest = emptying + run([*pg_dump, "--schema-only", "--section=post-data"])
     sys.stdout.buffer.write(rest.encode().replace(EMPTY_SEARCH_PATH, b"\n", 1))
 
 

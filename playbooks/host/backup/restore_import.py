@@ -38,7 +38,7 @@ from playbooks.host.backup.restore_load import (
 )
 from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill_on_stall
 from playbooks.host.backup.restore_scratch import definition, extensions
-from playbooks.host.backup.restore_tables import LIVE, REFUSE_VIEWS, SESSION, STAGING, Server
+from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server
 from playbooks.host.paths import PROGRAMS
 
 IMPORTER = "govcloud_importer"
@@ -66,7 +66,13 @@ _USER_TABLES = """
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 WHERE relkind IN ('r', 'p') AND nspname !~ '^(pg_|information_schema$)'
 """
-COUNT_ROWS = f"{REFUSE_VIEWS}; SELECT 'SELECT count(*) FROM ONLY ' || c.oid::regclass {_USER_TABLES} \\gexec\n"
+# Unlike count(*), COPY is not planned, so it runs none of the dump's functions. It prints "COPY" and the count.
+COUNT_ROWS = f"""
+\\set QUIET off
+SELECT format('COPY %s %s TO ''/dev/null''', c.oid::regclass, (SELECT format('(%I)', attname) FROM pg_attribute
+    WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attlen < 0 LIMIT 1))
+{_USER_TABLES} AND relkind = 'r' \\gexec
+"""
 LIST_TABLES = f"""
 SELECT c.oid::regclass::text {_USER_TABLES} AND nspname <> 'govcloud'
 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')
@@ -154,12 +160,16 @@ def _load_staging(server: Server, database: str, limit: int, dump: Iterator[byte
             return script
         space.check()
         settings = "".join(f"ALTER DATABASE {STAGING} SET {clause};" for clause in script.settings.values())
-        counts = server.ask(HAND_OVER.format(owner=owner[1]) + settings + COUNT_ROWS, STAGING).split()
-    if (rows := sum(map(int, counts)) - sum(map(int, initial_rows))) < script.rows:
+        counts = server.ask(HAND_OVER.format(owner=owner[1]) + settings + COUNT_ROWS, STAGING).splitlines()
+    if (rows := _add_counts(counts) - _add_counts(initial_rows)) < script.rows:
         raise DumpObstacle("rows", 0, f"{rows:,} / {script.rows:,}")
     script.findings.pop("archive", None)
     script.note("rows", str(rows))
     return script
+
+
+def _add_counts(lines: list[str]) -> int:
+    return sum(int(line.removeprefix("COPY ")) for line in lines)
 
 
 def _compare_tables(server: Server, database: str, script: ImportScript) -> bool:

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
+from playbooks.host.backup.restore_reader import TableReader
 from playbooks.host.backup.restore_stream import PartServer, open_listener
 from playbooks.host.backup.restore_supervision import open_channel
 from playbooks.host.backup.restore_tables import OBJECT_BYTES, SESSION, TABLES, Server
@@ -33,14 +34,14 @@ WHERE (own ->> 'row_bytes')::bigint > {LARGE_TABLE_BYTES} AND columns IS NOT NUL
 """
 
 
-def slice_table(table: dict[str, Any]) -> Iterator[tuple[str, str]]:
+def slice_table(reader: TableReader, table: dict[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield the COPY statements that read and write each range of a table's pages."""
     pages, options = table["pages"], "(FORMAT binary)" if table["is_binary"] else ""
     step = pages // (table["bytes"] // SLICE_BYTES + 1) + 1
     for first in range(0, pages, step):
-        rows = f"FROM ONLY {table['name']} WHERE ctid >= '({first},0)' AND ctid < '({first + step},0)'"
+        rows = f"WHERE ctid >= '({first},0)' AND ctid < '({first + step},0)'"
         yield (
-            f"COPY (SELECT {table['columns']} {rows}) TO STDOUT {options}",
+            f"{reader.build_copy(table['name'], table['columns'], rows)} {options}",
             f"COPY {table['target']} ({table['columns']}) FROM STDIN {options}",
         )
 
@@ -62,11 +63,12 @@ def plan_parts(request: dict[str, Any]) -> tuple[dict[str, Any], dict[str, list[
     large = json.loads(server.ask(f"SET jit = off; {LARGE_TABLES}", database))
     options = ["--format=custom", "--compress=0", "--no-subscriptions", "--no-blobs", "--encoding=UTF8"]
     options += (f"--exclude-table-data={table['name']}" for table in large)
-    psql = [*server.psql(database), "-c", f"{SESSION} SET jit = off; SET enable_tidscan = on; SET enable_seqscan = off"]
+    reader, scan = server.build_reader(database, is_copy=True), "SET enable_tidscan = on; SET enable_seqscan = off"
+    psql = [*server.psql(database), "-c", f"{SESSION} SET jit = off; {scan}", "-c", reader.preamble]
     return {
         "archive": add_part(str(PROGRAMS / "pg_dump"), *server.address(database), *options),
         "objects": add_part(*dump, "objects") if server.ask(OBJECT_BYTES, database) else None,
-        "slices": {add_part(*psql, "-c", read): write for table in large for read, write in slice_table(table)},
+        "slices": {add_part(*psql, "-c", read): write for table in large for read, write in slice_table(reader, table)},
     }, commands
 
 

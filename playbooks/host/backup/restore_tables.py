@@ -20,6 +20,8 @@ from playbooks.host.backup.restore_process import (
     run,
     run_while_progressing,
 )
+from playbooks.host.backup.restore_reader import TableReader, build_reader
+from playbooks.host.backup.restore_reader import literal as literal  # noqa: PLC0414 - exported
 from playbooks.host.backup.restore_supervision import Progress, open_channel
 from playbooks.host.paths import PROGRAMS
 
@@ -39,9 +41,6 @@ WHERE datallowconn AND NOT datistemplate AND datname !~ '^govcloud_(kept_|restor
 # The tables in which the agents of a managed application keep leases and job runs. They are never restored. The record
 # of migrations describes the data, so it goes back in time with it.
 IS_COORDINATION_TABLE = "(nspname = 'govcloud' AND relname <> 'migrations')"
-# If a table is replaced by a view after it was listed, reading it would run its owner's functions as a superuser.
-REFUSE_VIEWS = """DO $$BEGIN PERFORM set_config(name, 'view, foreign-table', false) FROM pg_settings
-WHERE name = 'restrict_nonsystem_relation_kind'; END$$"""
 BINARY_TYPES = "bool,int2,int4,int8,numeric,text,varchar,bpchar,bytea,date,time,timestamp,timestamptz,uuid,json,jsonb"
 """Types whose binary form, which is cheaper than text, is the same after any dump and load. A float's NaN is not."""
 TABLES = f"""
@@ -70,7 +69,7 @@ FROM ({}) AS hashes (hash, is_row, size)
 PARALLEL_SCAN = f"""SET max_parallel_workers_per_gather = {RESTORE_PROCESSES // 2};
 SET min_parallel_table_scan_size = '128kB'; SET parallel_setup_cost = 200; SET jit = off"""
 RUNNING_SCAN = """
-SELECT substring(query FROM '^SELECT /[*] ([0-9]+ [0-9]+ [0-9]+) ') FROM pg_catalog.pg_stat_activity
+SELECT substring(query FROM 'SELECT /[*] ([0-9]+ [0-9]+ [0-9]+) ') FROM pg_catalog.pg_stat_activity
 WHERE application_name = 'govcloud-restore' ORDER BY 1 LIMIT 1
 """
 
@@ -95,10 +94,6 @@ def list_checksum_queries(tables: Mapping[str, Any]) -> list[str]:
         f"SELECT /* {end - size} {size} {total} */ result FROM ({checksum_query(name, tables[name])}) AS own (result)"
         for name, size, end in zip(tables, sizes, accumulate(sizes), strict=True)
     ]
-
-
-def literal(text: str) -> str:
-    return "'" + text.replace("'", "''") + "'"
 
 
 def identifier(name: str) -> str:
@@ -126,6 +121,9 @@ class Server:
     def measure_work(self) -> dict[str, int]:
         return measure_backends(self.psql("postgres"))
 
+    def build_reader(self, database: str, *, is_copy: bool = False) -> TableReader:
+        return build_reader(lambda sql: self.ask(sql, database), is_copy=is_copy)
+
     def databases(self) -> list[str]:
         return list(json.loads(self.ask(DATABASES)))
 
@@ -140,15 +138,21 @@ class Server:
         With `mark`, writes are blocked while the snapshot is taken. A point-in-time restore to the returned time must
         then have exactly these checksums.
         """
-        found = self.describe_tables(database, table)
+        found, reader = self.describe_tables(database, table), self.build_reader(database)
+        queries = (
+            reader.confine_query(name, query, "jsonb", reads_objects=bool(own["references"]))
+            if name != CATALOG
+            else query
+            for (name, own), query in zip(found.items(), list_checksum_queries(found), strict=True)
+        )
         script = [
-            REFUSE_VIEWS,
+            reader.preamble,
             PARALLEL_SCAN,
             "BEGIN ISOLATION LEVEL REPEATABLE READ",
             f"SET TRANSACTION SNAPSHOT {literal(snapshot)}" if snapshot else "",
             lock_out_writers(found) if mark and found else "SAVEPOINT held",
             "SELECT to_json(clock_timestamp()); ROLLBACK TO held",
-            *list_checksum_queries(found),
+            *queries,
         ]
         at, *sums = map(json.loads, self.ask(";\n".join(script), database).splitlines())
         return at, {name: found[name] | details for name, details in zip(found, sums, strict=True)}
@@ -156,7 +160,8 @@ class Server:
     def describe_tables(self, database: str, table: str = "") -> dict[str, Any]:
         """Describe `table` and its partitions or, if none is given, all tables plus one entry for all large objects."""
         if table:
-            oid = self.ask(f"SET search_path = public; SELECT to_regclass({literal(table)})::oid", database) or "0"
+            lookup = f"SET search_path = public; SELECT pg_catalog.to_regclass({literal(table)})::oid"
+            oid = self.ask(lookup, database) or "0"
             query = f"{TABLES} AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
             return dict(json.loads(self.ask(query, database)))
         found = {

@@ -196,7 +196,9 @@ def test_backup_check_ignores_an_applications_casts_and_names(cluster: SharedClu
     )
     tables = ["public.cases", '''public."it's $name$ TABLE"''']
 
-    output = restore_check.query(OWN, restore_check.build_mark_script(tables, "point"), cluster.server.folder)
+    reader = Server(str(cluster.server.folder)).build_reader(OWN)
+    script = reader.preamble + restore_check.build_mark_script(reader, tables, "point")
+    output = restore_check.query(OWN, script, cluster.server.folder)
 
     assert {name: rows for name, (rows, _) in restore_check.parse_checksums(output).items()} == dict(
         zip(tables, (1, 0), strict=True)

@@ -18,7 +18,9 @@ from playbooks.host.backup.restore_check import (
     parse_checksums,
 )
 from playbooks.host.backup.restore_process import Failed, run
+from playbooks.host.backup.restore_reader import TableReader
 
+READER = TableReader("reader", "pg_temp", {})
 SUMS: restore_check.Checksums = {"public.a": [3, "x"], "public.b": [0, "y"]}
 
 
@@ -43,7 +45,7 @@ def test_difference_in_one_table_is_reported(found: restore_check.Checksums, lin
 
 def test_mark_script_releases_locks_before_checksumming() -> None:
     """Writers wait for the point alone, and the snapshot is taken before the locks are given back."""
-    lines = build_mark_script(["public.a", "public.b"], "restore-check-1-1").splitlines()
+    lines = build_mark_script(READER, ["public.a", "public.b"], "restore-check-1-1").splitlines()
     locked, made, freed = (
         next(n for n, line in enumerate(lines) if line.startswith(word))
         for word in ("LOCK TABLE public.a, public.b IN SHARE MODE", "SELECT pg_create_restore_point", "ROLLBACK TO")
@@ -57,7 +59,7 @@ def test_mark_script_releases_locks_before_checksumming() -> None:
 
 def test_checksum_query_keeps_a_quoted_table_name() -> None:
     """A name with quotes and spaces stays one name."""
-    assert build_checksum_query('public."odd name"').count('"odd name"') == 2
+    assert build_checksum_query(READER, 'public."odd name"').count('"odd name"') == 2
 
 
 def test_checksum_parser_skips_other_lines() -> None:
