@@ -48,7 +48,7 @@ REFUSE_SUPERUSER = """
 CREATE FUNCTION is_unprivileged() RETURNS bool LANGUAGE sql AS
     'SELECT NOT bool_or(rolsuper) FROM pg_roles WHERE rolname IN (session_user, current_user)';
 ALTER TABLE cases ADD CHECK (public.is_unprivileged());
-ALTER TABLE sliced ADD CHECK (n > 1 OR public.is_unprivileged());
+ALTER TABLE IF EXISTS sliced ADD CHECK (n > 1 OR public.is_unprivileged());
 """
 
 
