@@ -87,7 +87,7 @@ def _print_restore_times(console: Console, report: ReadinessReport) -> None:
         (
             one.application,
             _format_seconds(one.compare_s),
-            _format_seconds(one.put_back_s),
+            _format_seconds(one.put_back_s, is_estimate=one.is_estimate),
             _LABELS["unknown"] if one.has_files else "-",
             "-" if one.rto_s is None else _format_seconds(one.rto_s),
             _WITHIN_RTO[one.is_within_rto],
@@ -98,10 +98,11 @@ def _print_restore_times(console: Console, report: ReadinessReport) -> None:
         console.print_table(Table(_TIME_COLUMNS, rows, _TIME_TITLE, WIDTH))
 
 
-def _format_seconds(seconds: float | None) -> Text | str:
+def _format_seconds(seconds: float | None, *, is_estimate: bool = False) -> Text | str:
     if seconds is None:
         return _LABELS["unknown"]
-    return format_duration(seconds) if seconds < 3600 else f"{seconds // 3600:.0f}h{seconds % 3600 // 60:02.0f}m"
+    shown = format_duration(seconds) if seconds < 3600 else f"{seconds // 3600:.0f}h{seconds % 3600 // 60:02.0f}m"
+    return Text(f"{shown} (estimate)", f"{shown}（估算）") if is_estimate else shown
 
 
 def _print_problems(console: Console, report: ReadinessReport) -> None:

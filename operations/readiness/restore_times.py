@@ -12,8 +12,8 @@ from operations.readiness.evidence import RecoveryEvidence
 from operations.restore.files import list_application_data
 from topology.derived.applications import list_applications
 
-Durations = tuple[float | None, float | None]
-"""The seconds of a restore with its comparison, and of the put-back. None is unknown."""
+Durations = tuple[float | None, float | None, bool]
+"""The seconds of a restore with its comparison and of the put-back (None is unknown), and whether that is scaled."""
 
 
 class RestorePrediction(NamedTuple):
@@ -24,6 +24,7 @@ class RestorePrediction(NamedTuple):
     compare_s: float | None
     put_back_s: float | None
     has_files: bool
+    is_estimate: bool = False
 
     @property
     def is_within_rto(self) -> bool | None:
@@ -46,7 +47,8 @@ def predict_restores(evidence: RecoveryEvidence) -> tuple[RestorePrediction, ...
         own = [_predict_database(copies.get(service, ()), database) for service, database in data.databases]
         compare_s, put_back_s = (_add_seconds([one[step] for one in own]) for step in (0, 1))
         tier = cloud.tiers.get(tiers[name] or "")
-        found.append(RestorePrediction(name, tier.rto if tier else None, compare_s, put_back_s, bool(data.accounts)))
+        rto_s, is_estimate = tier.rto if tier else None, put_back_s is not None and any(one[2] for one in own)
+        found.append(RestorePrediction(name, rto_s, compare_s, put_back_s, bool(data.accounts), is_estimate))
     return tuple(found)
 
 
@@ -70,11 +72,12 @@ def _predict_database(copies: Sequence[Mapping[str, Any]], database: str) -> Dur
     first = {copy["repository"]: copy for copy in reversed(copies)}
     compared, loaded = [], []
     for copy in copies:
+        is_sample = copy.get("loaded") == "sample"
         if own := copy.get("predictions", {}).get(database):
-            return own["compare_s"], own["put_back_s"]
+            return own["compare_s"], own["put_back_s"], is_sample
         if any(table["database"] == database for table in copy.get("tables", ())):
             start = first[copy["repository"]]
             compared.append(copy["seconds"] + (0 if start is copy else start["seconds"]))
-            if copy.get("loaded") == "database" and copy.get("load_seconds") is not None:
-                loaded.append(copy["load_seconds"])
-    return max(compared, default=None), max(loaded, default=None)
+            if (seconds := copy.get("estimated_load_seconds" if is_sample else "load_seconds")) is not None:
+                loaded.append((seconds, is_sample))
+    return max(compared, default=None), *max(loaded, default=(None, False))

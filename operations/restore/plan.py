@@ -153,6 +153,15 @@ def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
     return RestoreChange("rehearse-sample", database, {}, overwrites=False, room=REHEARSAL_MAX_BYTES)
 
 
+def compute_sample_share(tables: TableStats) -> float | None:
+    """Return the share of a large database that a trial load has room for.
+
+    Returns None if most of it is large objects, which a sample lacks.
+    """
+    total, objects = _estimate_space(tables), _estimate_space({"": tables.get("pg_largeobject", {})})
+    return REHEARSAL_MAX_BYTES / total if objects < total / 2 else None
+
+
 def compute_plan_digest(service: str, at: datetime, wanted: Sequence[RestoreChange]) -> str:
     """Return the hash of a restore plan, which the approver signs.
 

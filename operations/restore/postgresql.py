@@ -24,6 +24,7 @@ from operations.restore.plan import (
     WalHead,
     compare_tables,
     compute_plan_digest,
+    compute_sample_share,
     plan_changes,
     plan_rehearsal_load,
     select_requested,
@@ -154,7 +155,7 @@ def copy_to_primary(service: RestoreService, scratch: ScratchCopy, primary: str,
             start_step(service, scratch.host, "migrate", "offer") as sender,
             start_step(service, primary, "migrate", "pull") as loader,
         ):
-            sender.send(source | wanted | {"peer": primary})
+            sender.send(source | wanted | {"peer": primary, "share": request.get("share")})
             loader.send(request | {"source": source | sender.receive()})
             loader.receive()
             is_confirmed = True
@@ -260,25 +261,34 @@ def _verify_repository(
             )
             if mark.database not in compared:  # the dump is the same at every repository
                 try:
-                    began = time.monotonic()
-                    copy.loaded = _rehearse_load(service, scratch, mark.database, restored)
-                    copy.load_seconds = round(time.monotonic() - began, 1)
+                    _rehearse_load(service, scratch, mark.database, restored[mark.database], copy)
                 except OutsideFailed as error:
                     report.record_error(error)
 
 
-def _rehearse_load(service: RestoreService, scratch: ScratchCopy, database: str, restored: DatabaseStats) -> str:
-    """Load a dump into a temporary database on the primary, as --put-back would. Return "database" or "sample".
+def _rehearse_load(
+    service: RestoreService, scratch: ScratchCopy, database: str, tables: TableStats, copy: RestoredCopy
+) -> None:
+    """Load a dump into a temporary database on the primary, as --put-back would, and record that in `copy`.
 
     The load runs the database's own functions, so it must not happen on the shared repository host.
     """
     if (primary := service.find_primary()) is None:
         raise build_no_primary_error(service)
     service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
-    change = plan_rehearsal_load(database, restored[database])
+    change = plan_rehearsal_load(database, tables)
     request = asdict(change) | _describe_database(service, scratch, database)
-    copy_to_primary(service, scratch, primary, request)
-    return change.action.removeprefix("rehearse-")
+
+    def time_load(share: float) -> float:
+        began = time.monotonic()
+        copy_to_primary(service, scratch, primary, request | {"share": share})
+        return time.monotonic() - began
+
+    seconds = time_load(0)
+    copy.loaded, copy.load_seconds = change.action.removeprefix("rehearse-"), round(seconds, 1)
+    # Connections and the schema take the same time at any size, so only the time that more rows add is scaled.
+    if copy.loaded == "sample" and (share := compute_sample_share(tables)) and (more := time_load(share) - seconds) > 0:
+        copy.estimated_load_seconds = round(seconds + more / share, 1)
 
 
 def build_no_primary_error(service: RestoreService) -> OutsideFailed:

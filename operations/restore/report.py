@@ -38,7 +38,7 @@ class RestoredCopy:
 
     `loaded` says how much of it a rehearsal test-loaded on the primary: "database" (everything) or "sample".
     `load_seconds` is the time of that load. A copy of several databases instead has `predictions`: the `compare_s` and
-    `put_back_s` of each, if it were restored alone.
+    `put_back_s` of each, if it were restored alone. `estimated_load_seconds` scales a sample to the whole database.
     """
 
     repository: str
@@ -49,6 +49,7 @@ class RestoredCopy:
     loaded: str | None = None
     predictions: dict[str, dict[str, float]] = field(default_factory=dict)
     load_seconds: float | None = None
+    estimated_load_seconds: float | None = None
 
 
 @dataclass(kw_only=True)

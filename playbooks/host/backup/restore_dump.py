@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from collections.abc import Sequence
 from threading import Event, Lock, Thread
@@ -19,12 +20,12 @@ from playbooks.host.backup.restore_process import Failed, run, start
 from playbooks.host.backup.restore_tables import SESSION, TABLES, Server, literal
 from playbooks.host.paths import PROGRAMS
 
-SAMPLE_ROWS = 100
+SAMPLE_ROWS, MIN_SAMPLE_PAGES = 100, 3
 HEARTBEAT_SECONDS = 10
 # Generated columns are computed by the load. A sample cannot satisfy foreign keys, so tables that have one are emptied
 # before the keys are added. An extension fills its own tables.
 SAMPLED_TABLES = f"""
-SELECT coalesce(json_agg(json_build_array(name, columns,
+SELECT coalesce(json_agg(json_build_array(name, columns, pg_relation_size(name) / current_setting('block_size')::int,
     EXISTS (SELECT FROM pg_constraint WHERE conrelid = name::regclass AND contype = 'f'))), '[]')
 FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
     SELECT string_agg(quote_ident(attname), ', ') AS columns FROM pg_attribute
@@ -35,11 +36,14 @@ WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL AND NOT EXISTS (
 
 
 def dump(socket: str, database: str, action: str, *tables: str) -> None:
-    """Dump a restored database, some tables, its large objects or sample rows as SQL to standard output, and exit."""
+    """Dump a restored database, some tables, its large objects or sample rows as SQL to standard output, and exit.
+
+    A sample takes, in place of tables, the share of the rows that it should have.
+    """
     server = Server(socket)
     pg_dump = [str(PROGRAMS / "pg_dump"), *server.address(database), "--no-subscriptions", "--encoding=UTF8"]
     if action == "rehearse-sample":
-        _dump_sample(server, database, pg_dump)
+        _dump_sample(server, database, pg_dump, float(tables[0]) if tables else 0)
         sys.exit(0)
     options = ["--no-blobs", *(f"--table={table}" for table in tables)]
     if action == "replace-rows":
@@ -85,15 +89,17 @@ def _dump_objects(server: Server, database: str, preamble: str, references: Sequ
             raise Failed(psql.stderr.read().strip()[-2000:])
 
 
-def _dump_sample(server: Server, database: str, pg_dump: Sequence[str]) -> None:
+def _dump_sample(server: Server, database: str, pg_dump: Sequence[str], share: float) -> None:
     _forward_output([*pg_dump, "--schema-only", "--section=pre-data"])
     reader, script, emptying = server.build_reader(database, is_copy=True), "", ""
-    for name, columns, has_foreign_key in json.loads(server.ask(SAMPLED_TABLES, database)):
-        copy = reader.build_copy(name, columns, f"LIMIT {SAMPLE_ROWS}")
+    for name, columns, pages, has_foreign_key in json.loads(server.ask(SAMPLED_TABLES, database)):
+        clause = f"TABLESAMPLE SYSTEM ({100 * share})" if pages * share >= MIN_SAMPLE_PAGES else f"LIMIT {SAMPLE_ROWS}"
+        copy = reader.build_copy(name, columns, clause)
         script += f"SELECT {literal(f'COPY {name} ({columns}) FROM stdin;')}; {copy}; SELECT '\\.';\n"
         emptying += f"TRUNCATE ONLY {name};\n" if has_foreign_key else ""
     _forward_output(server.psql(database), SESSION + reader.preamble + script)
-    rest = emptying + run([*pg_dump, "--schema-only", "--section=post-data"])
+    rest = run([*pg_dump, "--schema-only", "--section=post-data"])
+    rest = re.sub(r"(?m)^(?=-- Name: .*; Type: FK CONSTRAINT;)", lambda _: emptying, rest, count=1)
     sys.stdout.buffer.write(rest.encode().replace(EMPTY_SEARCH_PATH, b"\n", 1))
 
 

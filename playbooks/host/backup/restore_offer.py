@@ -59,7 +59,8 @@ def plan_parts(request: dict[str, Any]) -> tuple[dict[str, Any], dict[str, list[
         return token
 
     if not request["action"].endswith("-database"):
-        return {"script": add_part(*dump, request["action"], *request["tables"])}, commands
+        selection = [str(request["share"])] if request.get("share") else request["tables"]
+        return {"script": add_part(*dump, request["action"], *selection)}, commands
     large = json.loads(server.ask(f"SET jit = off; {LARGE_TABLES}", database))
     options = ["--format=custom", "--compress=0", "--no-subscriptions", "--no-blobs", "--encoding=UTF8"]
     options += (f"--exclude-table-data={table['name']}" for table in large)

@@ -98,7 +98,7 @@ class TableReader:
         return f"SELECT * FROM {self.schema}.{function}(NULL::{row_type}, {literal(query)})"
 
     def build_copy(self, table: str, columns: str, clause: str) -> str:
-        """Return the COPY statement that prints the rows which a WHERE or LIMIT clause selects."""
+        """Return the COPY statement that prints the rows which a clause after the table's name selects."""
         rows = self.confine_query(table, f"SELECT * FROM ONLY {table} {clause}", table)
         return f"COPY (SELECT {columns} FROM ({rows}) AS own) TO STDOUT"
 

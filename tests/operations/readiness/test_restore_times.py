@@ -71,6 +71,17 @@ def test_an_unknown_part_is_never_within_the_rto(facts, expected):
     assert RestorePrediction("a", *facts).is_within_rto is expected
 
 
+@pytest.mark.parametrize(("loaded", "seconds"), [("sample", 7200), ("database", 7)])
+def test_only_a_scaled_time_is_marked_as_an_estimate(ready, loaded, seconds):
+    """The table and the JSON document both say so."""
+    write_test(ready, [build_copy(5, loaded=loaded, load_seconds=7, estimated_load_seconds=7200)])
+    out, report = io.StringIO(), judge_readiness(ready.evidence)
+    print_readiness(Console("en", out=out), report)
+
+    assert predict(ready) == (5, seconds)
+    assert report.document()["restore_times"][0]["is_estimate"] is ("(estimate)" in out.getvalue()) is (seconds > 7)
+
+
 def test_a_slow_restore_is_shown_but_keeps_the_exit_code(ready):
     """An RTO is the objective of a failover."""
     write_test(ready, [build_copy(8 * 3600 + 300)])

@@ -203,6 +203,17 @@ def test_rehearsal_load_finds_a_dump_that_cannot_be_loaded(server: Server, size:
     assert server.ask("SELECT datname FROM pg_database WHERE datname ~ 'restoring'") == ""
 
 
+def test_larger_sample_has_its_share_of_rows_and_indexes_them(server: Server) -> None:
+    """A table with a foreign key is emptied only after its indexes have been built."""
+    live(server, "INSERT INTO pets SELECT 2 FROM generate_series(1, 100000); CREATE INDEX ON pets (owner)")
+    argv = [sys.executable, restore_scratch.__file__, "dump", server.socket, "live", "rehearse-sample", "0.5"]
+
+    script = restore_scratch.run(argv)
+
+    assert 30000 < script.splitlines().count("2") < 70000
+    assert script.index("CREATE INDEX") < script.index("TRUNCATE ONLY public.pets") < script.index("FOREIGN KEY")
+
+
 def test_checksum_is_computed_in_parallel(server: Server) -> None:
     """It equals the serial one, and one changed row changes it."""
     live(server, "CREATE TABLE many AS SELECT generate_series(1, 30000) AS n")
