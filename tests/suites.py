@@ -87,11 +87,8 @@ RELEASE_GROUPS = {
         "lab/test_controller_death.py::test_run_completes_although_every_controller_is_killed[city-",
     ),
     "debian-upgrade": ("lab/test_release.py",),
-    "virtual-databases": (
-        "lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",
-        "lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[mysql",
-    ),
-    "virtual-services": ("lab/virtual/",),
+    "virtual-postgresql": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",),
+    "virtual-machines": ("lab/virtual/",),
     "stock": ("stock/",),
 }
 """Prefixes of test IDs below tests/. They join files that share a lab, and split files that would exceed an hour."""

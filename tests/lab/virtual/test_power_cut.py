@@ -22,13 +22,13 @@ from tests.lab.virtual.town import APPLICATION, CLIENT, FOLDER, Selection, Virtu
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(5400)]
 
 TOWNS = {
-    "postgresql": Selection(("records", "quorum"), ("packages", "files", "entrance")),
+    "postgresql": Selection(
+        ("records", "quorum", APPLICATION, "caches"), ("packages", "files", "entrance"), ("south", "away")
+    ),
     "mysql": Selection(("content",), ("packages", "files", "entrance")),
     "object-store": Selection(("files", "entrance", "watch"), ("packages",)),
-    "application": Selection(
-        (APPLICATION, "caches"), ("packages", "files", "entrance", "records", "quorum"), ("south", "away")
-    ),
 }
+WRITTEN = ("records", "content", "files", APPLICATION)
 UNFLUSHED = "/var/tmp/unflushed"
 CREATE, INSERT, SELECT = "CREATE TABLE ledger (id int PRIMARY KEY)", "INSERT INTO ledger VALUES (%s)", "TABLE ledger"
 
@@ -56,14 +56,14 @@ def open_sql_client(connect: Callable, stack: ExitStack) -> Client:
 
 def open_client(name: str, town: VirtualTown, stack: ExitStack) -> Client:
     (values,) = town.read_values(CLIENT)
-    if name == "postgresql":
+    if name == "records":
         return open_sql_client(lambda: town.connect(values, connect_timeout="60"), stack)
-    if name == "mysql":
+    if name == "content":
         login = {key: values["db"][key] for key in ("port", "user", "password")}
         login |= {"host": values["db"]["addresses"][0], "database": values["db"]["name"]}
         tls = {"ca": str(town.ca_file), "check_hostname": False}
         return open_sql_client(lambda: pymysql.connect(**login, ssl=tls, autocommit=True, read_timeout=120), stack)
-    if name == "object-store":
+    if name == "files":
         return Client(
             lambda number: town.send_s3_request(values, str(number), "--fail", "-X", "PUT", "-d", str(number)),
             lambda numbers: {one for one in numbers if town.send_s3_request(values, str(one)) == (str(one), "200")},
@@ -111,17 +111,20 @@ def test_roles_survive_a_power_cut(name: str) -> None:
     """The power fails right after the deployment, under writes. An unflushed file shows that it does lose data."""
     with open_town(TOWNS[name]) as town, ExitStack() as stack:
         print(f"deployed in {town.deploy().seconds:.0f} s")
-        guests, client = town.list_guests(), open_client(name, town, stack)
+        guests = town.list_guests()
+        clients = {one: open_client(one, town, stack) for one in TOWNS[name].virtual if one in WRITTEN}
         assert len(guests) >= len(TOWNS[name].virtual)
         installed = {host: list_installed_files(town, host) for host in guests}
         for host in guests:
             town.run_on(host, "sh", "-c", f"echo present >> {UNFLUSHED}")
-        with keep_writing(client) as acknowledged:
+        with ExitStack() as writers:
+            written = {one: writers.enter_context(keep_writing(client)) for one, client in clients.items()}
             town.cut_power()
         town.restore_power()
 
-        assert not acknowledged - client.select_present(acknowledged)
-        print(f"all {len(acknowledged)} acknowledged writes were kept")
+        for service, acknowledged in written.items():
+            assert not acknowledged - clients[service].select_present(acknowledged)
+            print(f"{service}: all {len(acknowledged)} acknowledged writes were kept")
         for host in guests:
             assert "present" not in town.run_on(host, "sh", "-c", f"cat {UNFLUSHED} || true")
             assert not sorted(installed[host] - list_installed_files(town, host))
