@@ -28,13 +28,7 @@ initrd /initrd.img
 boot
 """,
 }
-# mmdebstrap's settings must not stay in the image, because they keep dpkg from flushing its files.
-BUILD_DISK_SCRIPT = f"""
-set -e
-cd "$1"
-rm -f root/etc/ssh/ssh_host_* root/etc/apt/sources.list.d/* root/etc/*/*.d/99mmdebstrap root/var/lib/dbus/machine-id
-ln -sf ../run/systemd/resolve/stub-resolv.conf root/etc/resolv.conf
-chroot root systemctl -q enable systemd-networkd
+WRITE_DISK_SCRIPT = f"""
 chroot root grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o /boot/grub/core.img \\
     biosdisk part_msdos ext2 linux normal search search_fs_uuid
 truncate -s 2G {DISK_NAME}
@@ -45,6 +39,14 @@ dd if=root/usr/lib/grub/i386-pc/boot.img of={DISK_NAME} bs=440 count=1 conv=notr
 dd if=root/boot/grub/core.img of={DISK_NAME} bs=512 seek=1 conv=notrunc status=none
 rm -r --one-file-system root
 """
+# mmdebstrap's settings must not stay in the image, because they keep dpkg from flushing its files.
+BUILD_DISK_SCRIPT = f"""
+set -e
+cd "$1"
+rm -f root/etc/ssh/ssh_host_* root/etc/apt/sources.list.d/* root/etc/*/*.d/99mmdebstrap root/var/lib/dbus/machine-id
+ln -sf ../run/systemd/resolve/stub-resolv.conf root/etc/resolv.conf
+chroot root systemctl -q enable systemd-networkd
+{WRITE_DISK_SCRIPT}"""
 
 
 def build_boot_disk(folder: Path) -> None:

@@ -7,13 +7,12 @@ from pathlib import Path
 from lab.commands import run_command
 from lab.hosts.base import ISOLATED_BUILD_PREFIX, bootstrap_rootfs
 from lab.hosts.image_setup import MASKED_GENERATORS
+from lab.hosts.qemu_image import DISK_NAME, UUID, WRITE_DISK_SCRIPT
 from lab.stock.layers import BUILD_TIMEOUT_S as LONGEST_S
 from lab.stock.layers import cache_key, ensure_cached, ensure_installed_layer, install_tools, load_recipe
 from lab.stock.layout import StockPaths
 
 BUILD_TIMEOUT_S = 900.0
-UUID = "5d0c1f64-3b1e-4a52-9a4e-0c8a6a3f7b10"
-"""The root filesystem's UUID. The initramfs cannot find a filesystem by label."""
 # The usual modules in three stages instead of four: each stage starts Python, which takes 30 s in an emulated guest.
 # Host keys are printed to the console as soon as they are generated.
 CLOUD_INIT = """datasource_list: [OpenStack, None]
@@ -68,16 +67,9 @@ for name in {" ".join(MASKED_GENERATORS)}; do ln -s /dev/null "root/etc/systemd/
 kernel=$(ls root/lib/modules)
 chroot root mktirfs -m no --include-modules=virtio_pci,virtio_blk,ext4 -o "/boot/initrd.img-$kernel" "$kernel"
 ln -sf "boot/initrd.img-$kernel" root/initrd.img
-chroot root grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o /boot/grub/core.img \\
-    biosdisk part_msdos ext2 linux normal search search_fs_uuid
-truncate -s 2G disk.raw
-echo 'start=2048, type=83, bootable' | sfdisk -q disk.raw
-mkfs.ext4 -q -L root -U {UUID} -d root -E offset=1048576 disk.raw 2047M
-# Where grub-install would put it, which wants to write to a mounted device.
-dd if=root/usr/lib/grub/i386-pc/boot.img of=disk.raw bs=440 count=1 conv=notrunc status=none
-dd if=root/boot/grub/core.img of=disk.raw bs=512 seek=1 conv=notrunc status=none
-qemu-img convert -c -O qcow2 disk.raw disk.qcow2
-rm -r root disk.raw
+{WRITE_DISK_SCRIPT}
+qemu-img convert -c -O qcow2 {DISK_NAME} disk.qcow2
+rm {DISK_NAME}
 """
 
 
