@@ -17,6 +17,7 @@ from lab.addresses import choose_slot
 from lab.guests import start_interrupted_hosts
 from lab.hosts.base import ensure_base_image
 from lab.hosts.limits import raise_kernel_limits
+from lab.hosts.recipe import parse_recipe
 from lab.layout import LabLayout
 from lab.locks import file_lock
 from lab.namespaces import is_in_lab_namespace
@@ -106,7 +107,9 @@ def _building_base_images(recipes: Sequence[Path], cache: Path, reporter: _Stage
 
     def build() -> None:
         for recipe in recipes:
-            ensure_base_image(cache, recipe.read_text(errors="replace"))
+            if parse_recipe(text := recipe.read_text(errors="replace")).has_kernel:
+                install.install_packages(install.VIRTUAL_MACHINE_PACKAGES)
+            ensure_base_image(cache, text)
         reporter.report("", "base")
 
     with ThreadPoolExecutor(1) as pool:

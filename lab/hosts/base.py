@@ -15,7 +15,6 @@ from lab.commands import run_command
 from lab.hosts import image_setup, qemu_image
 from lab.hosts.recipe import BaseImageRecipe, parse_recipe
 from lab.locks import file_lock
-from lab.openstack.install import VIRTUAL_MACHINE_PACKAGES, install_packages
 from lab.processes import is_alive
 
 BUILD_TIMEOUT_S = 1200.0
@@ -38,8 +37,6 @@ def ensure_base_image(cache: Path, text: str) -> Path:
     Raises InputInvalid if the text is not a recipe, OutsideFailed if the build fails.
     """
     recipe = parse_recipe(text)
-    if recipe.has_kernel:
-        install_packages(VIRTUAL_MACHINE_PACKAGES)
     base = base_image_path(cache, text)
     if base.exists():
         return base

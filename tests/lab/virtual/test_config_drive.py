@@ -18,7 +18,7 @@ from lab.hosts.machine import LabMachine
 from lab.hosts.nics import delete_namespace
 from lab.hosts.spec import DEFAULT_CDROM_BUS, MachineSpec, NicSpec
 from lab.layout import DEFAULT_CACHE
-from lab.openstack.install import install_packages
+from lab.openstack.install import REQUIRED_PACKAGES, VIRTUAL_MACHINE_PACKAGES, install_packages
 from stacks.isolated_network.build import build_user_data
 from stacks.names import CONFIG_DRIVE_PROPERTIES
 from tests.lab.login import Operator
@@ -34,7 +34,7 @@ ADDRESS = "10.173.0.5"
 )
 def test_server_gets_its_address_and_deadline_only_by_scsi(tmp_path: Path, bus: str, *, is_read: bool) -> None:
     """The deadline has passed, so a server that has read it powers itself off. Nova's default bus is the control."""
-    install_packages()
+    install_packages((*REQUIRED_PACKAGES, *VIRTUAL_MACHINE_PACKAGES))
     base = ensure_base_image(Path(os.environ.get("GOVCLOUD_CACHE") or DEFAULT_CACHE), RECIPE.read_text())
     settings = build_user_data(SimpleNamespace(deadline=datetime.now(UTC), public_key=Operator(tmp_path).public_key))
     machine = LabMachine(f"gc.drive-{os.getpid()}", tmp_path / str(uuid.uuid4()))
