@@ -154,7 +154,7 @@ def plan_rehearsal_load(database: str, tables: TableStats) -> RestoreChange:
 
 
 def compute_sample_share(tables: TableStats) -> float | None:
-    """Return the share of a large database that a trial load has room for.
+    """Return the share of a large database that fits into a trial load.
 
     Returns None if most of it is large objects, which a sample lacks.
     """

@@ -33,7 +33,7 @@ from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
 from operations.restore.service import RestoreService
-from operations.restore.transfer import build_unchanged_error, build_unknown_outcome_error
+from operations.restore.transfer import build_unchanged_error, build_unknown_outcome_error, may_have_committed
 
 SHARES_SCRATCH = False
 list_backups = RestoreService.list_backups
@@ -145,7 +145,7 @@ def copy_to_primary(service: RestoreService, scratch: ScratchCopy, primary: str,
 
     Raises:
         OutsideFailed: nothing was changed.
-        OutcomeUnknown: the connection was lost after the primary was told to commit.
+        OutcomeUnknown: the connection was lost after the commit was requested.
     """
     where, is_confirmed = request["database"], False
     source = {"host": scratch.host, "address": service.fleet.get_host(scratch.host).address}
@@ -168,8 +168,7 @@ def copy_to_primary(service: RestoreService, scratch: ScratchCopy, primary: str,
     except OutsideFailed as error:
         if error.code == "restore-tools-missing":
             raise
-        # Exit code 2 is a clean abort, unless the loader lost its database connection, possibly during the commit.
-        if is_confirmed and (loader.process.returncode != 2 or "connection to server" in error.what.en):
+        if is_confirmed and may_have_committed(loader.process.returncode, error.what.en):
             raise build_unknown_outcome_error(where, error.what.en) from error
         raise build_unchanged_error(where, error.what.en) from error
 

@@ -46,10 +46,15 @@ def transfer_dump(
             raise build_unknown_outcome_error(where, "interrupted") from None
     if not target.returncode:
         return list(json.loads(out.splitlines()[-1]))
-    # Exit code 2 means the loader aborted cleanly, unless it lost its database connection, possibly during the commit.
-    if is_fully_sent and (target.returncode != 2 or b"connection to server" in err):
-        raise build_unknown_outcome_error(where, err.decode(errors="replace").strip())
-    raise build_unchanged_error(where, err.decode(errors="replace").strip())
+    why = err.decode(errors="replace").strip()
+    if is_fully_sent and may_have_committed(target.returncode, why):
+        raise build_unknown_outcome_error(where, why)
+    raise build_unchanged_error(where, why)
+
+
+def may_have_committed(exit_code: int | None, why: str) -> bool:
+    """Exit code 2 is a clean abort, unless the loader lost its database connection, possibly during the commit."""
+    return exit_code != 2 or "connection to server" in why
 
 
 @contextmanager

@@ -53,7 +53,7 @@ def find_omitted_sources(server: Server, data: Path, database: str) -> set[str]:
 def find_replayed_drop(server: Server, data: Path, database: str) -> str:
     """Return the LSN at which a DROP DATABASE began after the last replayed commit, or an empty string.
 
-    A replay goes on until the first commit after its target time, and DROP DATABASE deletes before it commits.
+    A replay continues until the first commit after its target time, and DROP DATABASE deletes before it commits.
     """
     if not (found := server.ask(HALF_DROPPED.format(literal(database)))):
         return ""

@@ -97,7 +97,7 @@ def start_scratch(settings: Settings, *options: str) -> None:
 
 
 def expire_scratch() -> None:
-    """Remove what a killed command had begun to restore, and a temporary server that nobody has used for KEEP_S."""
+    """Remove what a killed command had begun to restore, and a temporary server that has been idle for KEEP_S."""
     with try_lock(IN_USE) as is_free, suppress(FileNotFoundError):
         if is_free and (INCOMPLETE.exists() or (time.time() - FOLDER.stat().st_mtime > KEEP_S and not _has_clients())):
             remove_scratch()
