@@ -6,8 +6,10 @@ from govcloud.text import Text
 
 
 def format_duration(seconds: float) -> str:
-    """Return seconds as `42s` or `3m05s`."""
+    """Return seconds as `42s`, `3m05s` or `1h02m`."""
     whole = round(seconds)
+    if whole >= 3600:
+        return f"{whole // 3600}h{whole % 3600 // 60:02d}m"
     return f"{whole}s" if whole < 60 else f"{whole // 60}m{whole % 60:02d}s"
 
 

@@ -101,7 +101,7 @@ def _print_restore_times(console: Console, report: ReadinessReport) -> None:
 def _format_seconds(seconds: float | None, *, is_estimate: bool = False) -> Text | str:
     if seconds is None:
         return _LABELS["unknown"]
-    shown = format_duration(seconds) if seconds < 3600 else f"{seconds // 3600:.0f}h{seconds % 3600 // 60:02.0f}m"
+    shown = format_duration(seconds)
     return Text(f"{shown} (estimate)", f"{shown}（估算）") if is_estimate else shown
 
 
