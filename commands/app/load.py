@@ -27,9 +27,8 @@ def load_data(
     console: Console, path: Path, name: str, need: str, source: Path, approval: Path | None, *, yes: bool
 ) -> int:
     from commands.restore import finish_report, require_confirmation, show_applied_changes
-    from health.status.unfinished_restores import RestoreMarker
     from operations.load_files import load_files
-    from operations.restore.dumps import find_dump_target, load_dump
+    from operations.restore.dumps import find_dump_target, load_dump, mark_load
     from operations.restore.engines import DUMP_LOADERS
     from operations.restore.service import open_application
 
@@ -44,11 +43,7 @@ def load_data(
 
     with open_application(path, name, "", console.note) as application:
         if (database := find_dump_target(application, need, source)) is None:
-            marker, arguments = (
-                RestoreMarker(application.home, name, "load", need),
-                [name, need, "--from", str(source.absolute())],
-            )
-            with marker.hold("app load", arguments, lambda error: error.code == "files-load-failed"):
+            with mark_load(application, need, source):
                 result = load_files(application, need, source)
             return _show_loaded_files(console, result, source)
         labels = DUMP_LOADERS[application.cloud.services[str(database.service)].kind].DUMP_FINDINGS

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from itertools import chain
 from pathlib import Path
 
@@ -55,10 +55,16 @@ def load_dump(
         if report.needs_second_person:
             used = report.read_used_approvals()
             report.record_approval(require_second_person(service, str(compared.digest), approval, "", used))
-        marker = RestoreMarker(application.home, application.name, "load", need.key)
-        with marker.hold("app load", [application.name, need.key, "--from", str(source.absolute())], lambda _: False):
+        with mark_load(application, need.key, source):
             compared.put_back()
     return report
+
+
+def mark_load(application: RestoreService, need: str, source: Path) -> AbstractContextManager[None]:
+    """Record a load as unfinished during a block. A dump is loaded whole or not at all, but files can fail partway."""
+    marker = RestoreMarker(application.home, application.name, "load", need)
+    arguments = [application.name, need, "--from", str(source.absolute())]
+    return marker.hold("app load", arguments, lambda error: error.code == "files-load-failed")
 
 
 def _open_dump(service: RestoreService, need: ResolvedNeed, source: Path) -> Iterator[bytes]:
