@@ -6,17 +6,16 @@ import os
 import stat
 import tarfile
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from threading import Thread
 from typing import IO, Any
 
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text, make_printable
-from operations.restore.files import list_application_data, read_answer
+from operations.restore.files import list_application_data
+from operations.restore.host_program import call_host_program
 from operations.restore.progress import describe_progress
 from operations.restore.service import RestoreService, build_choice_error
-from operations.restore.transfer import start_process
 from playbooks.host.folder_protocol import MAX_FILE_BYTES
 from topology.derived.applications import find_application
 
@@ -49,35 +48,21 @@ def load_files(service: RestoreService, need: str, source: Path) -> dict[str, An
 
 def send_directory(command: list[str], source: Path, host: str, note: Callable[[Text], None]) -> dict[str, Any]:
     """Stream a directory to a command as a tar archive, and return its answer. Raises InputInvalid."""
-    failures: list[OSError] = []
 
     def describe(counts: Mapping[str, int], seconds: float) -> Text:
         files = sum(counts[outcome] for outcome in ("loaded", "same", "conflicts", "unsupported"))
         return describe_progress(host, PROCESSED, f"{files:,} ({counts['bytes'] >> 20:,} MiB)", seconds)
 
-    with start_process(command) as process:
-
-        def write() -> None:
-            assert process.stdin
-            try:
-                with suppress(BrokenPipeError, ValueError):  # the host's program has ended, and its answer says why
-                    _write_archive(source, process.stdin)
-                    process.stdin.close()
-            except OSError as error:
-                failures.append(error)
-                process.kill()
-
-        Thread(target=write, daemon=True).start()
-        answer = read_answer(process, describe, note)
-    if failures:
-        reason = failures[0].strerror or str(failures[0])
+    try:
+        return call_host_program(command, describe, note, partial(_write_archive, source))
+    except OSError as error:
+        reason = error.strerror or str(error)
         raise InputInvalid(
             Text(f"a file cannot be read: {reason}", f"无法读取文件：{reason}"),
             code="files-source-unreadable",
-            where=str(failures[0].filename or source),
+            where=str(error.filename or source),
             fix=Text("fix the cause and repeat; loaded files are skipped", "请排除原因后重试；已载入的文件将跳过"),
-        )
-    return answer
+        ) from error
 
 
 def _list_hosts(service: RestoreService, need: str) -> list[str]:

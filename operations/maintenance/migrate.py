@@ -19,6 +19,7 @@ from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideF
 from govcloud.text import Text
 from inventories.clusters import sql_identifier
 from inventories.dependencies import require_dependency
+from operations.restore.host_program import start_process
 from operations.restore.service import (
     LONG_TASK_TIMEOUT_S,
     NoteCallback,
@@ -26,7 +27,7 @@ from operations.restore.service import (
     build_choice_error,
     open_service,
 )
-from operations.restore.transfer import start_process, transfer_dump
+from operations.restore.transfer import transfer_dump
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt
 from topology.derived.applications import ResolvedNeed, list_applications

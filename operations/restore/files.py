@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import json
-import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from subprocess import Popen
 from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.text import Text, make_printable
-from operations.restore.progress import PROGRESS_SECONDS, describe_progress
+from operations.restore.host_program import call_host_program
+from operations.restore.progress import describe_progress
 from operations.restore.service import RestoreService
 from operations.restore.target_time import format_utc
-from operations.restore.transfer import start_process
 from topology.derived.applications import list_applications
 from topology.derived.dependencies import app_account_name, find_app_store
 from topology.derived.service_kind import list_databases
@@ -113,28 +111,10 @@ class FileTool:
             return describe_progress(f"{host}, {account.label}", ACTIVITY, done, seconds)
 
         argv = ("env", "EVENTLET_NO_GREENDNS=yes", TOOL, action, account.name, json.dumps(options))
-        with start_process(self._service.build_ssh_command(host, *argv)) as process:
-            answer = read_answer(process, describe, self._service.note)
+        answer = call_host_program(self._service.build_ssh_command(host, *argv), describe, self._service.note)
         if "error" in answer:
             raise _build_error(answer["error"], make_printable(answer["detail"]), host, account)
         return {"host": host, **answer["result"]}
-
-
-def read_answer(
-    process: Popen[bytes], describe: Callable[[Any, float], Text], note: Callable[[Text], None]
-) -> dict[str, Any]:
-    """Show a host program's `progress` lines at intervals, and return its line with a `result` or an `error`."""
-    assert process.stdout and process.stderr  # noqa: PT018 - narrows their types
-    began = shown = time.monotonic()
-    for line in process.stdout:
-        if not line.endswith(b"\n"):
-            break
-        if "progress" not in (answer := json.loads(line)):
-            return dict(answer)
-        if time.monotonic() - shown >= PROGRESS_SECONDS:
-            note(describe(answer["progress"], (shown := time.monotonic()) - began))
-    last = process.stderr.read().decode(errors="replace").strip().rpartition("\n")[2]
-    return {"error": "unavailable", "detail": last or "the connection was lost"}
 
 
 def _build_error(code: str, detail: str, host: str, account: FileAccount) -> GovcloudError:

@@ -13,9 +13,9 @@ from typing import Any
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text, make_printable
+from operations.restore.host_program import start_process
 from operations.restore.progress import ProgressPrinter
 from operations.restore.service import TOOL_MISSING_PATTERN, RestoreService, build_tools_missing_error
-from operations.restore.transfer import start_process
 
 HEARTBEAT_SECONDS, CLEAN_UP_SECONDS = 5.0, 120
 SSH_FAILED = 255

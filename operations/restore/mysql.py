@@ -10,14 +10,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from functools import partial
-from threading import Thread
 from typing import Any
 
 from dr_drills.failover.mysql import COMMAND
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text, make_printable
-from operations.restore.files import read_answer
+from operations.restore.host_program import call_host_program
 from operations.restore.lock import build_stopped_error
 from operations.restore.mysql_dumps import FINDINGS, build_refusal
 from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
@@ -25,7 +24,6 @@ from operations.restore.progress import describe_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
-from operations.restore.transfer import start_process
 from topology.derived.applications import list_needs_of_service
 
 SHARES_SCRATCH = True
@@ -43,32 +41,14 @@ def describe_phase(host: str, progress: Mapping[str, Any] | str, seconds: float)
     """Return a progress line. A host sends only text between phases, and always if version 1.0 deployed it."""
     if isinstance(progress, str):
         return describe_progress(host, Text("MySQL", "MySQL"), progress, seconds)
-    en, zh = (f"{words} {progress['percent']}%" for words in PHASES[progress["phase"]])
-    if progress["left_s"] is not None:
-        minutes = max(1, round(progress["left_s"] / 60))
-        en, zh = f"{en}, about {minutes} min left in this step", f"{zh}，此步骤约剩 {minutes} 分钟"
-    return describe_progress(host, Text(en, zh), "", seconds)
+    return describe_progress(host, PHASES[progress["phase"]], f"{progress['percent']}%", seconds, progress["left_s"])
 
 
 def run_action(service: RestoreService, host: str, action: str, content: Iterable[bytes] = (), **options: Any) -> Any:
     """Run an action of the host's command with `content` as its input, and return its result. Raises GovcloudError."""
-    failures: list[Exception] = []
-    with start_process(service.build_ssh_command(host, COMMAND, action, json.dumps(options))) as process:
-
-        def write() -> None:
-            assert process.stdin
-            try:
-                with suppress(BrokenPipeError, ValueError):  # the command has ended, and its answer says why
-                    process.stdin.writelines(content)
-                    process.stdin.close()
-            except GovcloudError as error:
-                failures.append(error)
-                process.kill()
-
-        Thread(target=write, daemon=True).start()
-        answer = read_answer(process, partial(describe_phase, host), service.note)
-    if failures:
-        raise failures[0]
+    command = service.build_ssh_command(host, COMMAND, action, json.dumps(options))
+    describe = partial(describe_phase, host)
+    answer = call_host_program(command, describe, service.note, lambda stdin: stdin.writelines(content))
     if answer.get("error") == "dump":
         raise build_refusal(service.name, answer["detail"])
     if "error" in answer:

@@ -16,13 +16,13 @@ from govcloud.errors import GovcloudError, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text, make_printable
 from operations.restore.dump_files import find_size_limit
 from operations.restore.dump_obstacles import build_obstacles_error, describe_obstacle
-from operations.restore.files import read_answer
+from operations.restore.host_program import read_answer, start_process
 from operations.restore.postgresql import build_no_primary_error
 from operations.restore.progress import describe_progress
 from operations.restore.report import PlannedChange, RestoreReport
 from operations.restore.request import ComparedDatabase
 from operations.restore.service import TOOL_MISSING_PATTERN, RestoreService, build_tools_missing_error
-from operations.restore.transfer import send_chunk, start_process
+from operations.restore.transfer import send_chunk
 
 CLEAN_UP_SECONDS = 120
 LOADING = Text("size of the staging database:", "暂存数据库的大小：")
@@ -98,15 +98,16 @@ def compare_dump(
 
     def send() -> None:
         assert process.stdin
-        with suppress(BrokenPipeError, ValueError):  # the program has ended, and its answer says why
-            try:
+        try:
+            with suppress(BrokenPipeError):  # the program has ended, and its answer says why
                 send_chunk(process.stdin, json.dumps(request).encode())
                 for chunk in filter(None, dump):
                     digest.update(chunk)
                     send_chunk(process.stdin, chunk)
                 send_chunk(process.stdin, b"")
-            except GovcloudError as error:
-                failures.append(error)
+        except Exception as error:  # noqa: BLE001 - raised in the caller's thread
+            failures.append(error)
+            with suppress(BrokenPipeError):
                 process.stdin.close()
 
     Thread(target=send, daemon=True).start()

@@ -14,12 +14,14 @@ from operations.restore.service import NoteCallback
 PROGRESS_SECONDS = 15
 
 
-def describe_progress(host: str, activity: Text, progress: str, seconds: float) -> Text:
+def describe_progress(host: str, activity: Text, progress: str, seconds: float, left_s: float | None = None) -> Text:
     """Return one line such as `files-1: replaying WAL 000000010000000A0000003F (45 s)`."""
     amount = f" {progress}" if progress else ""
-    return Text(
-        f"{host}: {activity.en}{amount} ({seconds:.0f} s)", f"{host}：{activity.zh}{amount}（{seconds:.0f} 秒）"
-    )
+    en, zh = f"{host}: {activity.en}{amount} ({seconds:.0f} s)", f"{host}：{activity.zh}{amount}（{seconds:.0f} 秒）"
+    if left_s is None:
+        return Text(en, zh)
+    number, unit = (left_s / 60, Text("min", "分钟")) if left_s >= 120 else (left_s, Text("s", "秒"))
+    return Text(f"{en}, about {number:.0f} {unit.en} left in this step", f"{zh}，此步骤约剩 {number:.0f} {unit.zh}")
 
 
 class ProgressPrinter:
@@ -39,13 +41,10 @@ class ProgressPrinter:
         if not is_new and now < self._shown_at + PROGRESS_SECONDS:
             return
         amount = f"{done >> 20} / {total >> 20} MB" if done <= total else f"{done >> 20} MB"
-        line = describe_progress(self.host, activity, amount if total else otherwise, now - self._began)
+        self._shown_at, left_s = now, None
         if self._first_done < done < total:
-            left = (total - done) * (now - self._first_at) / (done - self._first_done)
-            number, en, zh = (left / 60, "min", "分钟") if left >= 120 else (left, "s", "秒")
-            line = Text(f"{line.en}, about {number:.0f} {en} left", f"{line.zh}，约剩 {number:.0f} {zh}")
-        self._shown_at = now
-        self._note(line)
+            left_s = (total - done) * (now - self._first_at) / (done - self._first_done)
+        self._note(describe_progress(self.host, activity, amount if total else otherwise, now - self._began, left_s))
 
 
 @contextmanager

@@ -6,15 +6,14 @@ import json
 import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
-from subprocess import PIPE, Popen
-from threading import Timer
+from contextlib import suppress
+from subprocess import Popen
 from typing import IO, Any
 
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
-from inventories.jumps import ssh_environment
-from operations.restore.service import LONG_TASK_TIMEOUT_S, NoteCallback
+from operations.restore.host_program import start_process
+from operations.restore.service import NoteCallback
 
 CHUNK_BYTES = 1 << 16
 PROGRESS_SECONDS = 5.0
@@ -55,22 +54,6 @@ def transfer_dump(
 def may_have_committed(exit_code: int | None, why: str) -> bool:
     """Exit code 2 is a clean abort, unless the loader lost its database connection, possibly during the commit."""
     return exit_code != 2 or "connection to server" in why
-
-
-@contextmanager
-def start_process(argv: Sequence[str]) -> Iterator[Popen[bytes]]:
-    process = Popen(argv, stdin=PIPE, stdout=PIPE, stderr=PIPE, env=ssh_environment(), start_new_session=True)
-    limit = Timer(LONG_TASK_TIMEOUT_S, process.kill)
-    try:
-        limit.start()
-        yield process
-    finally:
-        limit.cancel()
-        process.kill()
-        process.wait()
-        for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
-            with suppress(BrokenPipeError):
-                pipe.close()
 
 
 def _read_chunks(source: Popen[bytes], where: str, note: NoteCallback) -> Iterator[bytes]:

@@ -47,7 +47,7 @@ def test_failed_copy_gets_a_hint_that_fits_its_outcome(monkeypatch):
         note=print,
     )
     database = migrate.MigrationDatabase(service, "host", "permits")
-    monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
+    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
     hints = set()
     for kind in (OutsideFailed, OutcomeUnknown):
         error = kind(Text("lost", "中断"), fix=Text("--put-back", "--put-back"))

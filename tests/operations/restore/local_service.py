@@ -138,7 +138,7 @@ def open_local_service(replaced: Mapping[str, object] | None = None) -> Iterator
         site.run("/usr/bin/python3", "-m", "compileall", "-q", site.folder / "bin/playbooks", as_root=True)
         site.run("mkdir", site.folder / "scratch")
         _encrypt_repository(site)
-        patch.setattr("operations.restore.transfer.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
+        patch.setattr("operations.restore.host_program.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
         yield LocalService(site)
 
 

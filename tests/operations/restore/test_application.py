@@ -68,7 +68,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
     made = Hosts(tmp_path)
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
+    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
     monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: None)
     monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
     monkeypatch.setattr(postgresql, "_checksum_both_sides", lambda *_: (survey(checksum="a"), survey(checksum="b")))

@@ -56,7 +56,7 @@ def point_tools_at(cluster: SharedCluster, monkeypatch: pytest.MonkeyPatch) -> S
     monkeypatch.setenv("PGPORT", str(cluster.server.port))
     monkeypatch.setenv("PGUSER", "postgres")
     monkeypatch.setenv("PATH", str(cluster.server.programs), prepend=":")
-    monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
+    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
     return Server(str(cluster.server.folder))
 
 

@@ -19,8 +19,9 @@ import pytest
 from govcloud.errors import InputInvalid, OutsideFailed
 from operations.restore import dumps, postgresql_dumps
 from operations.restore.dump_files import DumpFile
+from operations.restore.host_program import start_process
 from operations.restore.service import RestoreService
-from operations.restore.transfer import send_chunk, start_process
+from operations.restore.transfer import send_chunk
 from playbooks.host.backup import restore_import, restore_scratch
 from playbooks.host.backup.import_script import FOOTER, HEADER, ImportScript
 from playbooks.host.backup.restore_tables import STAGING, Server

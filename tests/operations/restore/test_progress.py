@@ -29,8 +29,8 @@ def test_time_left_follows_the_rate_of_the_current_phase(monkeypatch: pytest.Mon
 
     assert [line.en for line in lines] == [
         "db: a 100 / 1000 MB (0 s)",
-        "db: a 120 / 1000 MB (20 s), about 15 min left",
+        "db: a 120 / 1000 MB (20 s), about 15 min left in this step",
         "db: b 0 / 1000 MB (21 s)",
-        "db: b 800 / 1000 MB (41 s), about 5 s left",
+        "db: b 800 / 1000 MB (41 s), about 5 s left in this step",
         "db: b 1001 MB (61 s)",
     ]

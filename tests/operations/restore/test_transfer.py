@@ -49,7 +49,7 @@ def installed() -> Iterator[Server]:
         patch.setenv("PGPORT", str(started.port))
         patch.setenv("PGUSER", "postgres")
         patch.setenv("PATH", str(started.programs), prepend=":")
-        patch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
+        patch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
         started.admin("ALTER ROLE postgres SET synchronous_commit = local")
         server = Server(str(started.folder))
         server.ask("CREATE DATABASE past OWNER permits")

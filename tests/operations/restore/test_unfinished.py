@@ -46,7 +46,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
     made.load, made.server = None, made.inventory.registry.of_service("files")[0].name
     made.answers[f"compare {made.server}"] = {"result": RESULT | {"overwrites": False}}
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
-    monkeypatch.setattr("operations.restore.transfer.ssh_environment", os.environ.copy)
+    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
     monkeypatch.setattr(postgresql, "compare_databases", compare)
     return made
 

@@ -371,7 +371,7 @@ def test_tables_are_loaded_in_parts_at_once_unless_a_member_lags(mysql: MysqlHos
         overlapped, progress = json.loads(mysql.run_python(PUT_BACK_IN_PARTS.format(max_lag=max_lag, database=SHOP)))
         assert (overlapped, len(progress), read_database(mysql, SHOP)) == (expected, 8, before)
     first, last = (describe_phase("host", progress[index], 1).en for index in (0, -1))
-    assert ("rows 0% (" in first, "min left" in last) == (True, True)
+    assert ("rows 0% (" in first, " left" in last) == (True, True)
 
 
 def test_a_killed_download_leaves_no_process_and_no_files(mysql: MysqlHost) -> None:
