@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler
 
-from playbooks.host.tls import create_tls_context
+from playbooks.host.tls import get_shared_tls_context
 
 REQUEST_TIMEOUT_S = 10
 
@@ -35,7 +35,7 @@ def create_status_handler(describe: Callable[[str], tuple[int, object]]) -> type
 
 def fetch_status(endpoint: str, path: str, timeout: float) -> bytes | None:
     """Return the body that ADDRESS:PORT serves over TLS, or None unless it answers with 200."""
-    connection = http.client.HTTPSConnection(endpoint, timeout=timeout, context=create_tls_context())
+    connection = http.client.HTTPSConnection(endpoint, timeout=timeout, context=get_shared_tls_context())
     with closing(connection), suppress(OSError, http.client.HTTPException):
         connection.request("GET", path)
         if (response := connection.getresponse()).status == http.client.OK:

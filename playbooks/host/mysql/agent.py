@@ -12,7 +12,6 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from functools import partial
 from http.server import ThreadingHTTPServer
-from ssl import PROTOCOL_TLS_SERVER, SSLContext
 from typing import Any
 
 import pymysql
@@ -34,10 +33,10 @@ from playbooks.host.mysql.settings import (
     read_record,
     write_record,
 )
-from playbooks.host.paths import TLS
 from playbooks.host.stall import SAMPLE_SECONDS, Volume
 from playbooks.host.status_http import REQUEST_TIMEOUT_S, create_status_handler
 from playbooks.host.systemd import notify_ready, notify_watchdog, systemctl
+from playbooks.host.tls import get_shared_tls_context
 
 QUIET_INTERVAL_S, BUSY_INTERVAL_S, UPKEEP_INTERVAL_S = 0.5, 0.1, 15.0
 LINK_TIMEOUT_S = 0.5
@@ -302,10 +301,9 @@ def _create_servers(agent: Agent, address: str) -> list[socketserver.BaseServer]
         request_queue_size = 64
 
         def finish_request(self, request: Any, client_address: Any) -> None:
-            context = SSLContext(PROTOCOL_TLS_SERVER)  # the certificate may have been renewed
             request.settimeout(REQUEST_TIMEOUT_S)
             with suppress(OSError):
-                context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
+                context = get_shared_tls_context(is_server=True)
                 with context.wrap_socket(request, server_side=True) as secured:
                     super().finish_request(secured, client_address)
 
