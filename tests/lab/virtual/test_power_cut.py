@@ -15,9 +15,12 @@ import psycopg
 import pymysql
 import pytest
 
-from govcloud.polling import wait_until
+from govcloud.errors import OutsideFailed
+from govcloud.polling import poll, wait_until
 from health.probes.host_commands import CommandFailed
-from tests.lab.virtual.town import APPLICATION, CLIENT, FOLDER, Selection, VirtualTown, open_town
+from playbooks.host.mysql.server import build_command
+from playbooks.host.mysql.settings import SOCKET
+from tests.lab.virtual.town import APPLICATION, BOOT_TIMEOUT_S, CLIENT, FOLDER, Selection, VirtualTown, open_town
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(5400)]
 
@@ -25,10 +28,11 @@ TOWNS = {
     "postgresql": Selection(
         ("records", "quorum", APPLICATION, "caches"), ("packages", "files", "entrance"), ("south", "away")
     ),
-    "mysql": Selection(("content",), ("packages", "files", "entrance")),
+    "mysql": Selection(("content",), ("packages", "files", "entrance"), ("south", "away")),
     "object-store": Selection(("files", "entrance", "watch"), ("packages",)),
 }
 WRITTEN = ("records", "content", "files", APPLICATION)
+MYSQL_PRIMARY, *MYSQL_REPLICAS = (f"content-{site}-1" for site in ("north", "south", "away"))
 UNFLUSHED = "/var/tmp/unflushed"
 CREATE, INSERT, SELECT = "CREATE TABLE ledger (id int PRIMARY KEY)", "INSERT INTO ledger VALUES (%s)", "TABLE ledger"
 
@@ -106,6 +110,16 @@ def list_installed_files(town: VirtualTown, host: str) -> set[str]:
     return set(gzip.decompress(base64.b64decode(packed)).decode().splitlines())
 
 
+def read_mysql_primary(town: VirtualTown) -> set[int]:
+    """Return the numbers that the former primary has, as soon as it has booted."""
+    (values,) = town.read_values(CLIENT)
+    query = build_command("mysql", f"--socket={SOCKET}", "-BNe", SELECT, values["db"]["name"])
+    for _ in poll(BOOT_TIMEOUT_S, 15.0):
+        with suppress(OutsideFailed):
+            return set(map(int, town.run_on(MYSQL_PRIMARY, *query).split()))
+    pytest.fail("MySQL has not started")
+
+
 def list_failed_units(town: VirtualTown, host: str) -> set[str]:
     """An emulated guest can exceed the timeout of the half-minute metrics, so one success since the boot is enough."""
     town.run_on(host, "test", "-s", "/run/govcloud-metrics/govcloud_host.prom")
@@ -126,8 +140,13 @@ def test_roles_survive_a_power_cut(name: str) -> None:
             town.run_on(host, "sh", "-c", f"echo present >> {UNFLUSHED}")
         with ExitStack() as writers:
             written = {one: writers.enter_context(keep_writing(client)) for one, client in clients.items()}
-            town.cut_power()
-        town.restore_power()
+            town.cut_power(*guests, *(MYSQL_REPLICAS if "content" in written else ()))
+        town.restore_power(*guests)
+        if "content" in written:
+            # The replicas are containers, which lose nothing, and would give the primary back what it has lost.
+            assert not written["content"] - read_mysql_primary(town)
+            town.restore_power(*MYSQL_REPLICAS)
+        town.wait_for_health()
 
         for service, acknowledged in written.items():
             assert not acknowledged - clients[service].select_present(acknowledged)

@@ -78,23 +78,27 @@ class VirtualTown(ApplicationCity):
     def run_on(self, host: str, *argv: str) -> str:
         return create_host_runner(self._open_inventory())(host, argv, "", 300.0).strip()
 
-    def list_guests(self) -> dict[str, LabMachine]:
-        machines = (one for site in self.sites for one in list_machines(site.namespace, site.folder))
-        return {one.spec.name: one for one in machines if one.is_virtual}
+    def list_machines(self) -> dict[str, LabMachine]:
+        return {one.spec.name: one for site in self.sites for one in list_machines(site.namespace, site.folder)}
 
-    def cut_power(self) -> None:
-        """Kill every QEMU. All are frozen first, so that none sees another one fail."""
-        guests = self.list_guests().values()
-        for guest in guests:
-            cgroups.freeze(guest.group, frozen=True)
-        for guest in guests:
-            guest.stop()
-            cgroups.freeze(guest.group, frozen=False)
+    def list_guests(self) -> list[str]:
+        return [name for name, one in self.list_machines().items() if one.is_virtual]
 
-    def restore_power(self) -> None:
-        """Start the guests through Nova, and wait until the cloud is healthy without any repair."""
+    def cut_power(self, *hosts: str) -> None:
+        """Kill these hosts. All are frozen first, so that none sees another one fail."""
+        machines = [self.list_machines()[name] for name in hosts]
+        for machine in machines:
+            cgroups.freeze(machine.group, frozen=True)
+        for machine in machines:
+            machine.stop()
+            cgroups.freeze(machine.group, frozen=False)
+
+    def restore_power(self, *hosts: str) -> None:
+        self.run("lab power on", *(f"--host={name}" for name in hosts))
+
+    def wait_for_health(self) -> None:
+        """Wait until the cloud is healthy without any repair."""
         began = time.monotonic()
-        self.run("lab power on", *(f"--host={name}" for name in self.list_guests()))
         for _ in poll(BOOT_TIMEOUT_S, 20.0):
             if not (status := self.run("status", expect=None)).code:
                 break
