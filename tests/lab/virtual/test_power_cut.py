@@ -22,7 +22,13 @@ from playbooks.host.mysql.server import build_command
 from playbooks.host.mysql.settings import SOCKET
 from tests.lab.virtual.town import APPLICATION, BOOT_TIMEOUT_S, CLIENT, FOLDER, Selection, VirtualTown, open_town
 
-pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(5400)]
+pytestmark = [
+    pytest.mark.lab,
+    pytest.mark.city,
+    pytest.mark.timeout(5400),
+    pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK50Warning"),
+    pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK60Warning"),
+]
 
 TOWNS = {
     "postgresql": Selection(
