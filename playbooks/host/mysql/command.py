@@ -34,16 +34,15 @@ PROGRESS_INTERVAL_S, MAX_POLL_INTERVAL_S = 3, 6
 
 
 def _wait_for(settings: Settings, find_obstacle: Callable[[dict[str, MemberStatus]], str]) -> dict[str, MemberStatus]:
-    seen, since, asked_at = None, time.monotonic(), time.monotonic()
+    seen, since, began = None, time.monotonic(), time.monotonic()
     while obstacle := find_obstacle(statuses := member.ask_agents(settings.members)):
         joining = [(one.executed, one.copied) for one in statuses.values() if one.state != group.ONLINE]
         if joining != seen:
             seen, since = joining, time.monotonic()
         if time.monotonic() - since > IDLE_TIMEOUT_S:
             raise ToolFailed("group", obstacle)
-        # On a slow host, constant requests would make the agents too slow to answer each other and form the group.
-        time.sleep(min(max(0.5, 4 * (time.monotonic() - asked_at)), MAX_POLL_INTERVAL_S))
-        asked_at = time.monotonic()
+        # The agents run at a higher priority than MySQL, so constant requests delay its start on a slow host.
+        time.sleep(min(max(0.5, (time.monotonic() - began) / 10), MAX_POLL_INTERVAL_S))
     return statuses
 
 
