@@ -39,7 +39,7 @@ def build_argv(folder: Path, namespace: str, spec: MachineSpec) -> list[str]:
     qemu = [
         *("qemu-system-x86_64", "-nodefaults", "-display", "none", "-serial", "stdio", "-machine", "q35"),
         *("-accel", "tcg,tb-size=768", "-cpu", "Westmere", "-m", str(spec.memory_mb), "-uuid", spec.uuid),
-        *("-qmp", "unix:qmp,server=on,wait=off"),
+        *("-smp", str(spec.vcpus), "-qmp", "unix:qmp,server=on,wait=off"),
         *("-drive", "if=none,id=root,file=root.qcow2,cache=unsafe,discard=unmap"),
         *("-drive", "if=none,id=config,file=config.iso,format=raw,media=cdrom"),
     ]

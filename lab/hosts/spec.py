@@ -75,6 +75,7 @@ class MachineSpec:
     volumes: tuple[AttachedVolume, ...] = ()
     disk_gb: int = DEFAULT_DISK_GB
     cdrom_bus: str = DEFAULT_CDROM_BUS
+    vcpus: int = 1
 
     @property
     def address(self) -> str:

@@ -22,7 +22,7 @@ templates:
   external: {flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}, zone: core, count: 0}
 services:
   records: {kind: postgresql, department: operator, placement: {north: 1}, volume_gb: 20}
-  content: {kind: mysql, department: operator, placement: {north: 1, south: 1, away: 1}, sync: city, flavor: {vcpus: 1, ram_gb: 2, disk_gb: 10}, volume_gb: 20}
+  content: {kind: mysql, department: operator, placement: {north: 1, south: 1, away: 1}, sync: city, flavor: {vcpus: 2, ram_gb: 2, disk_gb: 10}, volume_gb: 20}
   caches: {kind: redis, department: operator, placement: {north: 1, south: 1, away: 1}}
   quorum: {kind: etcd, department: operator, placement: {north: 1}}
   entrance: {kind: dns, department: operator, placement: {north: 1}, ttl: 5s}

@@ -108,6 +108,7 @@ class BootingHost(DeclaredCapacityDriver):
             name=server.hostname,
             base=str(BASES.find(server.image_ref)),
             memory_mb=server.flavor.memory_mb,
+            vcpus=server.flavor.vcpus,
             key=server.key_data,
             user_data=server.user_data,
             metadata=dict(server.metadata),
