@@ -252,9 +252,8 @@ class Agent:
         if not group.is_contradicted(self.status, self._has_own):
             self._confirmed_at = time.monotonic()
         elif time.monotonic() - self._confirmed_at > HUNG_S:
-            print("killing the server, which has not noticed that it is no longer in the group", flush=True)
             self._confirmed_at = time.monotonic()
-            _kill_server()
+            member.kill_server("which has not noticed that it is no longer in the group")
 
     def watch_volume(self) -> None:
         """Kill a server whose volume has stalled. It would stay in the group, and no successor would be elected."""
@@ -262,7 +261,7 @@ class Agent:
         stall, own = self.volume.stall, self._status
         self._notes["stall"] = stall.cause if stall else ""
         if stall and len(own.last_view) == len(self._settings.members) and not own.list_members(group.UNREACHABLE):
-            _kill_server()
+            member.kill_server()
 
     def watch_space(self) -> None:
         """Kill a replica whose volume is full. It would count as a copy of writes that it cannot store."""
@@ -270,14 +269,8 @@ class Agent:
         if not self._notes.get("is_volume_full") or not own.is_in_group or own.is_writable:
             self._had_room_at = time.monotonic()
         elif time.monotonic() - self._had_room_at > FULL_S:
-            print("killing the server, whose volume is full", flush=True)
             self._had_room_at = time.monotonic()
-            _kill_server()
-
-
-def _kill_server() -> None:
-    with suppress(subprocess.SubprocessError):
-        systemctl("kill", "--signal=KILL", UNIT)
+            member.kill_server("whose volume is full")
 
 
 def _repeat(round_: Callable[[], float]) -> None:

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import json
 import socket
+import subprocess
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from threading import Timer
 from typing import Any
 
 import pymysql
@@ -17,14 +20,17 @@ from playbooks.host.mysql.group import OFFLINE, MemberStatus, Peers
 from playbooks.host.mysql.gtids import create_group_name, subtract_gtids
 from playbooks.host.mysql.records import ONCE_EXECUTED, WAS_RUNNING
 from playbooks.host.mysql.server import Server, run_program
-from playbooks.host.mysql.settings import GROUP_PORT, PORT, RECOVERY_USER, RUNTIME, STATUS_PORT, Settings
+from playbooks.host.mysql.settings import GROUP_PORT, PORT, RECOVERY_USER, RUNTIME, STATUS_PORT, UNIT, Settings
 from playbooks.host.status_http import fetch_status
+from playbooks.host.systemd import systemctl
 
 LOCK = RUNTIME / "membership.lock"
 """Keeps the agent and the command from changing the membership at the same time."""
 PEER_TIMEOUT_S = 1.5
 HANDOVER_WAIT_S = 5
 """How long a switchover waits for open transactions before it ends their sessions."""
+START_TIMEOUT_S = 600
+"""MySQL gives up entering a group after a minute, but can then hang while it stops its group communication."""
 RESTART_FAILED, CONNECTION_LOST = 3707, 2013
 READ_MEMBERS = "SELECT member_host, member_state, member_role FROM performance_schema.replication_group_members"
 READ_SERVER = """SELECT @@super_read_only, @@offline_mode, @@gtid_executed, @@gtid_purged, @@version, group_name,
@@ -97,8 +103,20 @@ def join_group(server: Server, primary: MemberStatus) -> None:
 
 def _start_replication(server: Server, group: str) -> None:
     applier.begin_attempt()
-    server.run("SET GLOBAL group_replication_group_name = %s", group)
-    server.run("START GROUP_REPLICATION USER = %s", RECOVERY_USER)
+    limit = Timer(START_TIMEOUT_S, kill_server, ["which hangs while entering its group"])
+    limit.start()
+    try:
+        server.run("SET GLOBAL group_replication_group_name = %s", group)
+        server.run("START GROUP_REPLICATION USER = %s", RECOVERY_USER)
+    finally:
+        limit.cancel()
+
+
+def kill_server(why: str = "") -> None:
+    if why:
+        print(f"killing the server, {why}", flush=True)
+    with suppress(subprocess.SubprocessError):
+        systemctl("kill", "--signal=KILL", UNIT)
 
 
 def open_epoch(server: Server, settings: Settings) -> None:

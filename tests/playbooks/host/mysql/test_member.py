@@ -1,8 +1,17 @@
-"""Asking the other members' agents."""
+"""Asking the other members' agents, and entering a group."""
 
 from __future__ import annotations
 
+import socket
+import threading
+from types import SimpleNamespace
+
+import pymysql
+import pytest
+
+from govcloud.polling import wait_until
 from playbooks.host.mysql import member
+from playbooks.host.mysql.server import Server
 
 
 def test_a_malformed_answer_counts_as_no_answer(monkeypatch) -> None:
@@ -11,3 +20,20 @@ def test_a_malformed_answer_counts_as_no_answer(monkeypatch) -> None:
     monkeypatch.setattr(member, "fetch_status", lambda endpoint, *_: bodies[endpoint])
 
     assert list(member.ask_agents({name: name for name in "abc"})) == ["a"]
+
+
+def test_only_a_server_that_hangs_while_entering_a_group_is_killed(monkeypatch, tmp_path) -> None:
+    """A socket that never answers stands in for it. The first attempt succeeds, and its timer ends."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(member.applier, "RECORD", tmp_path / "record")
+    with socket.create_server("mysql.sock", family=socket.AF_UNIX) as hung:
+        calls = []
+        monkeypatch.setattr(member, "systemctl", lambda verb, *_: (calls.append(verb), hung.close()))
+        before = set(threading.enumerate())
+        member._start_replication(SimpleNamespace(run=print), "group")
+        assert wait_until(lambda: set(threading.enumerate()) <= before, 30, 0.01)
+        monkeypatch.setattr(member, "START_TIMEOUT_S", 2)
+        with pytest.raises(pymysql.OperationalError):
+            member._start_replication(Server("mysql.sock"), "group")
+
+    assert calls == ["kill"]
