@@ -103,7 +103,7 @@ class VirtualTown(ApplicationCity):
             if not (status := self.run("status", expect=None)).code:
                 break
         assert status.code == 0, status.text
-        print(f"healthy {time.monotonic() - began:.0f} s after the power returned")
+        print(f"healthy {time.monotonic() - began:.0f} s after the last power-on")
 
 
 @contextmanager
