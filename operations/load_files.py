@@ -53,8 +53,14 @@ def send_directory(command: list[str], source: Path, host: str, note: Callable[[
         files = sum(counts[outcome] for outcome in ("loaded", "same", "conflicts", "unsupported"))
         return describe_progress(host, PROCESSED, f"{files:,} ({counts['bytes'] >> 20:,} MiB)", seconds)
 
+    return call_host_program(command, describe, note, partial(_send_archive, source))
+
+
+def _send_archive(source: Path, stream: IO[bytes]) -> None:
     try:
-        return call_host_program(command, describe, note, partial(_write_archive, source))
+        _write_archive(source, stream)
+    except BrokenPipeError:  # the host's program has ended, which is no fault of the source
+        raise
     except OSError as error:
         reason = error.strerror or str(error)
         raise InputInvalid(
