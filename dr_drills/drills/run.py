@@ -325,6 +325,7 @@ class RunController:
             self._rejoin_s = round(self._clock.monotonic() - began, 3)
             if waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S):
                 self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
+                waiter.wait_until_healthy(0.0, REJOIN_LIMIT_S)  # Another interruption may have begun meanwhile.
 
     def _choose_rejoin_plans(self) -> Sequence[PlanRequest]:
         """Return the plans to run after the faults are undone.

@@ -5,9 +5,10 @@ from __future__ import annotations
 import math
 import secrets
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from itertools import takewhile
+from operator import attrgetter
 from pathlib import Path
 from threading import Event, Lock, Thread
 from typing import Self
@@ -24,6 +25,8 @@ It is slightly more than 10 Hz times the 1 s timeout, so the rate and the resolu
 RATE_WINDOW_S = 3.0
 SHUTDOWN_WAIT_S = 3.0
 """How long to wait at shutdown for running attempts; each client also enforces its own timeout."""
+FINAL_WAIT_S = 10.0
+"""How long after its last success a client that is failing at shutdown keeps trying, in addition to that wait."""
 UNFINISHED_DETAIL = "still running when the measurement ended"
 
 
@@ -82,34 +85,27 @@ class WorkloadRunner:
         self._states = {client.name: _ClientState(client, secrets.token_hex(5)) for client in clients}
         self._hz, self._path, self._concurrency, self._backoff = hz, attempt_log, concurrency, backoff
         self._shutdown_wait_s = SHUTDOWN_WAIT_S if shutdown_wait_s is None else shutdown_wait_s
-        self._lock, self._stop = Lock(), Event()
+        self._lock, self._stop, self._closed = Lock(), Event(), Event()
 
     def __enter__(self) -> Self:
         self._log = AttemptLog(self._path)
         self._began_s = time.monotonic()
-        self._threads = [
-            Thread(target=self._run_worker, args=(state,), name=f"client {name}", daemon=True)
-            for name, state in self._states.items()
-            for _ in range(self._concurrency)
-        ]
-        for thread in self._threads:
-            thread.start()
+        self._threads = self._start_workers(self._run_worker, self._concurrency)
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error_type: object, *_: object) -> None:
         self._stop.set()
-        until = time.monotonic() + self._shutdown_wait_s
-        for thread in self._threads:
-            thread.join(max(0.0, until - time.monotonic()))
-        for state in self._states.values():
-            for marker, began_s in self._copy_running_attempts(state).items():
-                self._record_attempt(
-                    state,
-                    marker,
-                    self._build_unclear_attempt(state, marker, began_s, UNFINISHED_DETAIL),
-                )
-            state.client.close()
-        self._log.close()
+        try:
+            self._join_workers(self._threads, self._shutdown_wait_s)
+            if error_type is None:
+                workers = self._start_workers(self._observe_last_interruption, 1)
+                self._join_workers(workers, FINAL_WAIT_S + 2 * self._shutdown_wait_s)
+        finally:
+            self._closed.set()
+            for state in self._states.values():
+                self._record_unfinished_attempts(state)
+                state.client.close()
+            self._log.close()
 
     @property
     def clients(self) -> tuple[WorkloadClient, ...]:
@@ -137,20 +133,50 @@ class WorkloadRunner:
         """Return when the client's oldest unfinished attempt began; None if none is running."""
         return min(self._copy_running_attempts(self._states[name]).values(), default=None)
 
+    def _start_workers(self, work: Callable[[_ClientState], None], per_client: int) -> list[Thread]:
+        threads = [
+            Thread(target=work, args=(state,), name=f"client {name}", daemon=True)
+            for name, state in self._states.items()
+            for _ in range(per_client)
+        ]
+        for thread in threads:
+            thread.start()
+        return threads
+
+    def _join_workers(self, threads: Iterable[Thread], timeout_s: float) -> None:
+        until = time.monotonic() + timeout_s
+        for thread in threads:
+            thread.join(max(0.0, until - time.monotonic()))
+
     def _run_worker(self, state: _ClientState) -> None:
-        while not self._stop.is_set():
-            slot = self._claim_next_slot(state)
-            deadline = self._began_s + slot / self._hz
-            if self._stop.wait(max(0.0, deadline - time.monotonic())) or state.is_stopped:
+        while not (self._stop.is_set() or state.is_stopped):
+            self._attempt_next_slot(state, self._stop)
+
+    def _observe_last_interruption(self, state: _ClientState) -> None:
+        """Continue a client whose last attempt failed, because that would be judged as an outage that never ended."""
+        self._record_unfinished_attempts(state)
+        served_s = max((one.ended_s for one in state.finished if one.acknowledged), default=-math.inf)
+        while time.monotonic() < served_s + FINAL_WAIT_S + self._shutdown_wait_s:
+            if self._closed.is_set() or state.is_stopped or max(state.finished, key=attrgetter("began_s")).acknowledged:
                 return
-            marker = f"{state.marker_prefix}-{slot:06d}"
-            began_s = time.monotonic()
-            with self._lock:
-                name, running_s = state.client.name, state.running.values()
-                if self._backoff and not self._backoff.allows_start(name, state.finished, running_s, began_s):
-                    continue
-                state.running[marker] = began_s
-            self._record_attempt(state, marker, self._run_attempt(state, marker, began_s))
+            self._attempt_next_slot(state, self._closed)
+
+    def _attempt_next_slot(self, state: _ClientState, cancelled: Event) -> None:
+        slot = self._claim_next_slot(state)
+        cancelled.wait(max(0.0, self._began_s + slot / self._hz - time.monotonic()))
+        marker, began_s = f"{state.marker_prefix}-{slot:06d}", time.monotonic()
+        with self._lock:
+            if cancelled.is_set() or state.is_stopped:
+                return
+            name, running_s = state.client.name, state.running.values()
+            if self._backoff and not self._backoff.allows_start(name, state.finished, running_s, began_s):
+                return
+            state.running[marker] = began_s
+        self._record_attempt(state, marker, self._run_attempt(state, marker, began_s))
+
+    def _record_unfinished_attempts(self, state: _ClientState) -> None:
+        for marker, began_s in self._copy_running_attempts(state).items():
+            self._record_attempt(state, marker, self._build_unclear_attempt(state, marker, began_s, UNFINISHED_DETAIL))
 
     def _claim_next_slot(self, state: _ClientState) -> int:
         with self._lock:

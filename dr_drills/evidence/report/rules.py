@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -112,6 +113,8 @@ def _compare_with_rto(whole: Mapping[str, JSON], early: Sequence[Mapping[str, JS
         return _unknown("the service recovered, but was not observed to stay up", "服务恢复后未能确认其持续稳定")
     low, high, count = bound_longest_outage(whole, early)
     en, zh = f"{low:.2f} to {high:.2f} s, limit {limit:g} s", f"{low:.2f} 至 {high:.2f} 秒，上限 {limit:g} 秒"
+    if math.isinf(low):
+        en, zh = f"a later outage did not end, limit {limit:g} s", f"其后的一次中断未结束，上限 {limit:g} 秒"
     if count > 1:
         en, zh = f"{en}, the longest of {count} outages", f"{zh}，{count} 次中断中最长的一次"
     if low <= limit < high:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
 from threading import Event, Lock
@@ -13,6 +14,7 @@ import pytest
 
 from dr_drills.workloads.attempt_log import read_attempt_log
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome, ClientKind
+from dr_drills.workloads.outage import compute_client_outage
 from dr_drills.workloads.workload_runner import MAX_CONCURRENT_ATTEMPTS, WorkloadRunner
 from tests.dr_drills.workloads.attempting import GOOD
 
@@ -155,6 +157,33 @@ def test_open_attempt_at_shutdown_is_indeterminate(tmp_path: Path, monkeypatch: 
     assert open_[0].ended_s - open_[0].began_s >= 0.2
     assert watch.attempts() == result
     assert sorted(read_attempt_log(tmp_path / "r"), key=lambda a: a.marker) == sorted(result, key=lambda a: a.marker)
+
+
+@pytest.mark.parametrize(
+    ("failures", "is_interrupted", "has_ended"), [(3, False, True), (10**6, False, False), (3, True, False)]
+)
+def test_interruption_at_shutdown_is_observed_to_its_end(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, failures: int, is_interrupted: bool, has_ended: bool
+) -> None:
+    """A brief interruption gets its real length. A lasting one stays without an end, and Ctrl-C does not wait."""
+    monkeypatch.setattr("dr_drills.workloads.workload_runner.FINAL_WAIT_S", 30 if failures == 3 else 0)
+    is_failing = Event()
+
+    def answer(number: int) -> None:
+        if 1 <= number <= failures:
+            is_failing.set()
+            time.sleep(0.3)
+            raise TimeoutError
+
+    client = ScriptedClient(answer)
+    with suppress(KeyboardInterrupt), WorkloadRunner([client], 20, tmp_path / "r", 1, shutdown_wait_s=1):
+        assert is_failing.wait(30)
+        if is_interrupted:
+            raise KeyboardInterrupt
+
+    outage = compute_client_outage(read_attempt_log(tmp_path / "r"), client.began[0], hold_s=0)
+    assert (outage.spans[-1].back_s is not None) == has_ended
+    assert client.closed
 
 
 def test_runner_logs_each_attempt_immediately(tmp_path: Path) -> None:
