@@ -89,7 +89,7 @@ year: install
 
 bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench </dev/null
-	$(BIN)/pytest -q -s -m bench tests/playbooks/host/flows tests/playbooks/host/object_store </dev/null
+	$(BIN)/pytest -q -s -m bench tests/operations tests/playbooks </dev/null
 	$(BIN)/pytest -q -s -m bench tests/lab </dev/null
 
 rto: install
