@@ -10,7 +10,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from inventories.application_secrets import PROBE_SECRET_NAME
 from inventories.clusters import etcd_members, patroni_scope, sql_identifier, standby_scope
-from inventories.dependencies import list_dependents
+from inventories.dependencies import list_dependents, require_dependency
 from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
 from inventories.settings import backup, data_flows, etcd
@@ -50,6 +50,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         **(_standby_cluster_variables(registry, host) if standby else _primary_cluster_variables(registry, host)),
         "patroni_peers": [peer.peer for peer in (*active, *remote)],
         "patroni_others": [other.peer for other in (active if standby else remote)],
+        **({"patroni_shared_etcd": True} if not remote and _can_etcd_be_forced(registry, host.service) else {}),
         "patroni_clients": list(_list_client_networks(registry, host)),
         "patroni_databases": list_databases(registry, host.service),
         **_probe_variables(registry, host.service),
@@ -250,6 +251,12 @@ def _active_hosts(registry: HostRegistry, service: str) -> tuple[PlannedHost, ..
 
 def _dr_hosts(registry: HostRegistry, service: str) -> tuple[PlannedHost, ...]:
     return registry.of_site_role(service, SiteRole.DR)
+
+
+def _can_etcd_be_forced(registry: HostRegistry, service: str) -> bool:
+    """Return whether any database on this one's etcd has a DR standby, because only such a database has a takeover."""
+    store = require_dependency(registry.cloud, service, "etcd")
+    return any(_dr_hosts(registry, name) for name in list_dependents(registry.cloud, store, "postgresql"))
 
 
 def _require_active_host(registry: HostRegistry, service: str) -> None:

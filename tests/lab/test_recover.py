@@ -61,12 +61,12 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Town]:
 
 
 @contextmanager
-def built(folder: Path) -> Iterator[Town]:
+def built(folder: Path, more: tuple[str, str] = MORE) -> Iterator[Town]:
     stores = {site: folder / f"store-{site}" for site in ("north", "south", "away")}
     demo_city = DeployedCity(folder / "demo_city", folder / "source.yaml")
     for place in (*stores.values(), demo_city.folder):
         place.mkdir()
-    text = SMALL_CITY.read_text(encoding="utf-8").replace(*REPOSITORY).replace(*MORE)
+    text = SMALL_CITY.read_text(encoding="utf-8").replace(*REPOSITORY).replace(*more)
     demo_city.source.write_text(text.replace("drillcity", "dutycity"), encoding="utf-8")
     shared = {"GOVCLOUD_STORE": " ".join(f"file://{place}" for place in stores.values())}
     demo_city.govcloud.environ.update(shared)

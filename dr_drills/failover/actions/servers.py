@@ -12,7 +12,7 @@ from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner, Powe
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
-from dr_drills.failover.observe.services import PatroniCluster
+from dr_drills.failover.observe.services import PatroniCluster, find_databases
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import NOTHING, Text
@@ -81,9 +81,23 @@ class HostAccess(Protocol):
     def attestations(self) -> Mapping[str, OffProof]: ...
 
 
+def _list_affected_hosts(tools: ActionTools, context: PlanContext, site: str) -> list[Host]:
+    """Return the servers at a site that a plan stops or starts.
+
+    A takeover forces etcd for all of its clients. A database without a DR standby has no such plan of its own, but its
+    standby is promoted all the same, so its servers are stopped and started with this database's.
+    """
+    databases, members = [tools.database], set(tools.database.city.etcd_addresses)
+    if tools.database.dr_site in context.lost and context.to not in context.lost:
+        others = find_databases(tools.fleet).values()
+        databases += [one for one in others if one.dr is None and members.intersection(one.city.etcd_addresses)]
+    return [host for database in databases for host in database.list_hosts_at(site)]
+
+
 def ensure_databases_off(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
-    del state, context
-    proof = prove_off(tools, tools.database.list_hosts_at(step.target), step, ("sh", "-c", STOP_SCRIPT), STOPPED_TEXT)
+    del state
+    hosts = _list_affected_hosts(tools, context, step.target)
+    proof = prove_off(tools, hosts, step, ("sh", "-c", STOP_SCRIPT), STOPPED_TEXT)
     tools.record_evidence(tools.service_evidence.with_off_proof(step.target, proof))
 
 
@@ -146,8 +160,8 @@ def _stop_or_power_off(
 
 def start_site_databases(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Start the databases of a site. Raises OutsideFailed if one fails to start."""
-    del state, context
-    start_databases(tools, tools.database.list_hosts_at(step.target))
+    del state
+    start_databases(tools, _list_affected_hosts(tools, context, step.target))
 
 
 def start_databases(tools: ActionTools, hosts: Iterable[Host]) -> None:

@@ -57,6 +57,8 @@ def find_start_blocker(cluster: ClusterAddresses) -> str:
         return "etcd does not answer"
     if is_standby_cluster(cluster, member) or is_etcd_forced(cluster, member):
         return ""
+    if not cluster.others:
+        return "" if is_etcd_whole(cluster) or all(map(is_reachable, cluster.peers)) else TAKEOVER_UNKNOWN
     configs = {other: config for other in cluster.others if (config := query_patroni(other, "config"))}
     if any(not config.get("standby_cluster") for config in configs.values()):
         return f"another cluster took over from {cluster.scope}: run `govcloud recover` to fail back"
@@ -80,6 +82,12 @@ def is_standby_cluster(cluster: ClusterAddresses, member: str) -> bool:
 def is_etcd_forced(cluster: ClusterAddresses, member: str) -> bool:
     """Return whether etcd has fewer members than declared, which means that a takeover forced a new cluster here."""
     return len(query_member(member, "cluster/member/list", {}).get("members", cluster.store)) < len(cluster.store)
+
+
+def is_etcd_whole(cluster: ClusterAddresses) -> bool:
+    """Return whether every etcd member answers and knows all others, so that none was forced into a new cluster."""
+    lists = (query_member(member, "cluster/member/list", {}).get("members", ()) for member in cluster.store)
+    return all(len(members) >= len(cluster.store) for members in lists)
 
 
 def is_reachable(peer: str) -> bool:
@@ -131,11 +139,12 @@ def main(argv: list[str] | None = None) -> None:
     parser.add_argument(
         "--unheard", type=float, default=math.inf, metavar="SECONDS", help="how long to wait for answers"
     )
+    parser.add_argument("--shared-etcd", action="store_true", help="another database's takeover can force its etcd")
     parser.add_argument("command", nargs="+")
     args = parser.parse_args(argv)
     # `systemctl reload` may signal this process while it waits, when there is nothing to reload yet.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
-    if args.others and (DATA / "PG_VERSION").exists():
+    if (args.others or args.shared_etcd) and (DATA / "PG_VERSION").exists():
         cluster = ClusterAddresses(args.scope, args.peers, args.store, args.others)
         wait_until_safe(lambda: find_start_blocker(cluster), args.unheard)
     if not STARTED_MARKER.exists():  # this user cannot touch a marker that root created

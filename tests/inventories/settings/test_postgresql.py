@@ -132,3 +132,11 @@ def test_proxies_in_another_zone_may_log_in() -> None:
         *variables()["citizen-db-east-1"]["patroni_clients"],
         *proxies,
     ]
+
+
+@pytest.mark.parametrize("standbys", [0, 1])
+def test_database_without_dr_standby_is_guarded_if_its_etcd_can_be_forced(standbys: int) -> None:
+    """Where no database has a takeover, the boot guard would only delay a start."""
+    databases = {"citizen_db": clouds.service("postgresql", far=standbys), "tax": clouds.service("postgresql", far=0)}
+
+    assert variables(**databases, permits=None)["tax-east-1"].get("patroni_shared_etcd", False) == bool(standbys)

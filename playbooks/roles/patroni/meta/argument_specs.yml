@@ -18,6 +18,7 @@ argument_specs:
       patroni_slots: {type: list, elements: str, required: true, description: Slots kept for standby clusters}
       patroni_peers: {type: list, elements: dict, required: true, description: "Nodes that may replicate and rewind: name and address"}
       patroni_others: {type: list, elements: dict, description: "The peers that belong to other clusters, which may take over from this one"}
+      patroni_shared_etcd: {type: bool, description: "Whether a takeover of another database can force this cluster's etcd"}
       patroni_clients: {type: list, elements: str, required: true, description: Networks that clients come from}
       patroni_packages: {type: list, elements: str, default: [], description: The packages of the databases' extensions}
       patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name, owner, and for applications limits and pool_size"}

@@ -19,15 +19,20 @@ from dr_drills.failover.actions.servers import (
     ensure_databases_off,
     start_site_databases,
 )
+from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
+from inventories.derive import derive_inventory
+from inventories.fleet import Fleet
 from tests.dr_drills import city
 from tests.dr_drills.failover.actions.fakes import FakeCommandRunner, FakePower
 from tests.dr_drills.failover.actions.scripted import CONTEXT, LOST, step, tools
 from tests.dr_drills.failover.actions.units import Units, install
+from tests.dr_drills.pretence import KEYS
+from tests.inventories import clouds
 from topology.planning.city_rules import START, STOP_LOST
 from topology.planning.cluster_state import ClusterSide
 from topology.planning.shared_rules import PROVE_OFF, build_route_rule
@@ -44,6 +49,36 @@ def test_stop_over_ssh_proves_site_is_off() -> None:
     ensure_databases_off(action_tools, LOST, CONTEXT, step(PROVE_OFF, "donghai"))
 
     assert action_tools.service_evidence.off["donghai"].kind is OffProofKind.HOST
+
+
+@pytest.mark.parametrize(
+    ("context", "etcd", "others"),
+    [
+        (PlanContext(("east", "far"), "west"), "quorum", {"tax-east-1"}),
+        (PlanContext(("east", "far"), "west"), "second", set()),
+        (PlanContext(("east", "west"), "far"), "quorum", set()),
+        (PlanContext(("east", "west", "far"), "west"), "quorum", set()),
+    ],
+    ids=["takeover", "other etcd", "city failover", "restart"],
+)
+def test_takeover_includes_databases_without_a_dr_standby_on_its_etcd(
+    context: PlanContext, etcd: str, others: set[str]
+) -> None:
+    """Their old primaries would otherwise keep serving on the old etcd."""
+    registry = clouds.hosts(
+        citizen_db=clouds.service("postgresql", uses=["quorum"]),
+        tax=clouds.service("postgresql", far=0, uses=[etcd]),
+        second=clouds.service("etcd"),
+        permits=None,
+    )
+    fleet = Fleet.from_variables(derive_inventory(registry).variables)
+    action_tools = ActionTools.for_service(fleet, "citizen-db", KEYS)
+    action_tools.hosts = runner = FakeCommandRunner()
+    ensure_databases_off(action_tools, LOST, context, step(PROVE_OFF, "east"))
+    start_site_databases(action_tools, LOST, context, step(START, "east"))
+
+    for script in (STOP_SCRIPT, START_SCRIPT):
+        assert {host for host, ran in runner.ran if ran == script} == {"citizen-db-east-1", *others}
 
 
 def test_unreachable_host_is_powered_off_as_proof() -> None:

@@ -153,3 +153,18 @@ def test_peer_that_refuses_connections_is_reachable_only_if_it_answers_pings(
     monkeypatch.setenv("PATH", str(tmp_path))
 
     assert patroni_boot.is_reachable("127.0.0.1") is expected
+
+
+@pytest.mark.parametrize(
+    ("members_at_peer", "there", "expected"),
+    [(0, False, TAKEOVER_UNKNOWN), (1, False, TAKEOVER_UNKNOWN), (3, False, ""), (0, True, "")],
+)
+def test_database_without_dr_standby_waits_while_the_other_site_may_have_forced_etcd(
+    answers: Answers, monkeypatch: pytest.MonkeyPatch, members_at_peer: int, expected: str, *, there: bool
+) -> None:
+    """The loss of only the peer, or of only the etcd member beside it, does not block the start."""
+    answers(there=there)
+    sizes = dict(zip(MEMBERS, (3, members_at_peer, 3), strict=True))
+    monkeypatch.setattr(patroni_boot, "query_member", lambda member, *_: {"members": [{}] * sizes[member]})
+
+    assert find_start_blocker(ClusterAddresses("records", [PEER], MEMBERS, [])) == expected
