@@ -232,8 +232,8 @@ PlanDigest = Annotated[
     str,
     build_option(
         "--plan",
-        "run only if the plan has this digest, see `drill plan`",
-        "仅当计划摘要与此相同时执行，见 `drill plan`",
+        "run only if the plan has this digest",
+        "仅当计划摘要与此相同时执行",
         "SHA256",
     ),
 ]
