@@ -25,7 +25,7 @@ from govcloud.text import Text
 NAME = "quickstart"
 SCENARIO = "site-network-loss-unattended"
 POLL_SECONDS, PROGRESS_SECONDS = 0.5, 45.0
-SHOWN_ERROR_LINES, SHOWN_PROGRESS_LENGTH = 8, 80
+SHOWN_ERROR_LINES = 8
 
 
 class Phase(NamedTuple):
@@ -73,8 +73,7 @@ class Progress:
             while any(process.poll() is None for process in running):
                 time.sleep(POLL_SECONDS)
                 if time.monotonic() - self._shown_at > PROGRESS_SECONDS:
-                    last = "    " + "".join(self._read_log(1)).strip()[:SHOWN_PROGRESS_LENGTH]
-                    self._show(Text(last, last))
+                    self._show(Text("    still running", "    仍在进行"))
             for words, process in zip(commands, running, strict=True):
                 if process.returncode:
                     raise self._describe_failure(words)
@@ -86,16 +85,10 @@ class Progress:
         self._shown_at = now = time.monotonic()
         later = sum(phase.seconds for phase in PHASES[PHASES.index(self._phase) + 1 :])
         minutes = max(1, round((later + max(0.0, self._phase.seconds - (now - self._phase_began))) / 60))
-        clock = f"{format_duration(now - self.began):>6}"
-        self.console.note(
-            Text(f"{clock} {text.en} (up to {minutes} min left)", f"{clock} {text.zh}（最多还需约 {minutes} 分钟）")
-        )
-
-    def _read_log(self, lines: int) -> list[str]:
-        return self.log.read_text(encoding="utf-8", errors="replace").splitlines()[-lines:]
+        self.console.note(Text(f"{text.en} (about {minutes} min left)", f"{text.zh}（还需约 {minutes} 分钟）"))
 
     def _describe_failure(self, words: Sequence[str]) -> OutsideFailed:
-        for line in self._read_log(SHOWN_ERROR_LINES):
+        for line in self.log.read_text(encoding="utf-8", errors="replace").splitlines()[-SHOWN_ERROR_LINES:]:
             self.console.note(f"  {line}")
         command = shlex.join(("govcloud", *words))
         return OutsideFailed(
