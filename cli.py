@@ -158,7 +158,7 @@ def deploy(
     retire_data: m.RetireData = [],
 ) -> int:
     from commands.deploy.plays import create_play_terminal
-    from commands.deploy.tables import deploy_tables
+    from commands.deploy.tables import print_deployment
     from commands.drill.run import warn_active_faults
     from operations.deploy import HostOptions
     from operations.deploy import deploy as run
@@ -172,7 +172,7 @@ def deploy(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
     )
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
-    return console.print_report(run(path, options, hosts, create_play_terminal(console)), deploy_tables)
+    return print_deployment(console, run(path, options, hosts, create_play_terminal(console)), path)
 
 
 @command(app, "status")
@@ -268,6 +268,7 @@ def restore(
     from operations.restore.service import open_application, open_service
     from operations.restore.target_time import parse_target_time
 
+    console.limit_width()
     restore_flags = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
     restore_flags |= {"--rebuild": rebuild, "--beside": beside, "--output": bool(to)}
     restore_flags |= {"--application": application, "--path": file, "--service": service or None}

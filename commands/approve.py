@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands.plan_text import MAX_WIDTH, MAY_LOSE, WILL_DO, build_section, describe_steps, read_stated_loss
+from commands.plan_text import MAY_LOSE, WILL_DO, build_section, describe_steps, read_stated_loss
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.home import get_state_directory
@@ -31,7 +31,7 @@ def write_approval(console: Console, path: Path, plan: str, who: str, key: Path,
     from dr_drills.evidence.approvals.plan_file import NEW_FILE_HINT, PLAN_SUFFIX, PLANS_FOLDER, find_plan_file
     from dr_drills.evidence.approvals.statement import DIGEST_PATTERN
 
-    console.max_width = MAX_WIDTH
+    console.limit_width()
     reading = read(path)
     cloud = cloud_of(reading).name
     if found := find_plan_file(plan, get_state_directory(cloud, os.environ).folder / PLANS_FOLDER):

@@ -10,7 +10,6 @@ from typing import Any
 
 from govcloud.text import Text
 
-MAX_WIDTH = 100
 WRONG, WILL_DO = Text("What is wrong", "故障情况"), Text("What will be done", "将要执行的操作")
 MAY_LOSE, TO_TYPE = Text("What may be lost", "可能丢失的数据"), Text("What to type", "需要输入的命令")
 

@@ -13,12 +13,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from io import TextIOWrapper
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, Protocol, TextIO
 from unicodedata import category
 
 from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
 from govcloud.text import NOTHING, Text
-from govcloud.wrapping import wrap_text
+from govcloud.wrapping import MAX_WIDTH, fit_columns, wrap_text
 
 if TYPE_CHECKING:
     from rich.console import Console as RichConsole
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 
 Cell = str | Text
 WATCH_SECONDS = 5.0
+COLUMN_GAP = 2
 
 
 @dataclass(frozen=True)
@@ -102,10 +104,7 @@ def strip_control_characters(text: str) -> str:
 
 
 class Console:
-    """The output of one command: results go to stdout, progress and errors to stderr.
-
-    A command may set `max_width`, to which all its later lines, tables and errors are then wrapped.
-    """
+    """The output of one command: results go to stdout, progress and errors to stderr."""
 
     def __init__(
         self,
@@ -119,6 +118,10 @@ class Console:
         self.lang, self.as_json, self.debug = lang, as_json, debug
         self.max_width: int | None = None
         self.out, self.err = _escape_on_error(out or sys.stdout), _escape_on_error(err or sys.stderr)
+
+    def limit_width(self) -> None:
+        """Wrap all later lines, tables and errors. With --json they go to a script's log, and stay whole."""
+        self.max_width = None if self.as_json else MAX_WIDTH
 
     def say(self, text: Text | str) -> None:
         """Print one line of the result on stdout. Prints nothing with --json."""
@@ -161,10 +164,15 @@ class Console:
         from rich.table import Table as RichTable  # noqa: PLC0415 - --help must not pay for Rich
 
         drawn = RichTable(box=None, pad_edge=False)
-        for column in table.columns:
-            drawn.add_column(self._localize(column), overflow="fold")
-        for row in table.rows:
-            drawn.add_row(*(self._localize(cell) for cell in row))
+        headings, *rows = ([self._localize(cell) for cell in row] for row in (table.columns, *table.rows))
+        widths: Sequence[int | None] = [None] * len(headings)
+        if limit := table.max_width or self.max_width:
+            columns = list(zip_longest(headings, *rows, fillvalue=""))
+            widths = fit_columns(columns, limit - COLUMN_GAP * (len(columns) - 1))
+        for heading, width in zip(headings, widths, strict=True):
+            drawn.add_column(heading, overflow="fold", max_width=width)
+        for row in rows:
+            drawn.add_row(*row)
         return drawn
 
     def print_report(self, report: CommandReport, tables: Callable[[Any], Iterable[Table]]) -> int:

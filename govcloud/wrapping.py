@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from unicodedata import east_asian_width
 
 _COMMAND = re.compile(
@@ -12,13 +12,14 @@ _COMMAND = re.compile(
     r"(?:'[^']*'|\"[^\"]*\"|(?![,;] )[^'\"`()，；。（])+$"
 )
 """A command that is a whole line or ends one after a colon. Punctuation outside quotes shows that prose follows."""
-_LEAD = re.compile(r" *(?:-> |\d+\. )?")
+_LEAD = re.compile(r" *(?:-> |\d+\. |\d+\.\d s  )?")
 _SHELL_WORD = r"(?:'[^']*'|\"[^\"]*\"|\S)+"
 _ARGUMENT = re.compile(rf"--[\w-]+ (?!-){_SHELL_WORD}|{_SHELL_WORD}")
 _WIDE = "\u2e80-\u9fff\uff00-\uffef"
 # Chinese may break after any character, except before closing punctuation or after an opening bracket.
 _WORD = re.compile(rf" *（?(?:[^ {_WIDE}]+|[{_WIDE}])[，。；：、）？]*")
 CONTINUATION = " \\"
+MAX_WIDTH, MIN_COLUMN_WIDTH = 100, 10
 
 
 def measure_width(text: str) -> int:
@@ -29,6 +30,18 @@ def measure_width(text: str) -> int:
 def wrap_text(text: str, width: int) -> str:
     """Return a text whose lines take at most `width` columns, unless they hold a single word that is longer."""
     return "\n".join(part for line in text.split("\n") for part in _wrap_line(line, width))
+
+
+def fit_columns(columns: Sequence[Sequence[str]], width: int) -> list[int]:
+    """Return a width for each column of cells. Sentences are wrapped first, so that names stay whole if possible."""
+    lines = ["\n".join(cells).split("\n") for cells in columns]
+    widths = [max(map(measure_width, column)) for column in lines]
+    words = [max((measure_width(word.strip()) for word in _WORD.findall(" ".join(one))), default=0) for one in lines]
+    # A column of Chinese text could otherwise shrink to one character.
+    least = [max(word, MIN_COLUMN_WIDTH) for word in words]
+    for _ in range(sum(widths) - width):
+        widths[max(range(len(widths)), key=lambda index: (widths[index] > least[index], widths[index]))] -= 1
+    return widths
 
 
 def _wrap_line(line: str, width: int) -> Iterator[str]:

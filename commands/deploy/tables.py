@@ -1,14 +1,16 @@
-"""The tables that `govcloud plan` and `govcloud deploy` print."""
+"""The output of `govcloud plan` and `govcloud deploy`."""
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.deploy.plays import configure_tables
 from commands.durations import format_duration
 from commands.tables import affected_servers_table, plan_tables, run_tables
-from govcloud.console import Table
+from govcloud.console import Console, Table
 from govcloud.text import Text
 
 if TYPE_CHECKING:
@@ -56,9 +58,34 @@ def deploy_tables(report: DeployReport) -> Iterator[Table]:
 
 
 def verify_table(report: VerifyReport) -> Table:
-    """Return a table with one row per smoke test."""
-    rows = tuple((row.subject, row.rule, row.where, str(row.verdict), row.message) for row in report.rows)
+    """Return a table of the smoke tests that were skipped or gave a warning. Failures are printed as errors."""
+    noted = (row for row in report.rows if row.verdict in {"skipped", "warning"})
+    rows = tuple((row.subject, row.rule, row.where, str(row.verdict), row.message) for row in noted)
     return Table(_SMOKE_TEST_COLUMNS, rows)
+
+
+def print_deployment(console: Console, report: DeployReport, path: Path) -> int:
+    """Print the results of the phases, then the errors, one verdict and the next step. Return the exit code."""
+    console.limit_width()
+    code = console.print_report(report, deploy_tables)
+    tests = Text("No smoke test ran.", "未执行验证。")
+    if report.verify and (verdicts := [str(row.verdict) for row in report.verify.rows if row.verdict != "not needed"]):
+        passed, total = verdicts.count("pass"), len(verdicts)
+        tests = Text(f"{passed} of {total} smoke tests passed.", f"{total} 项验证中有 {passed} 项通过。")
+    if code:
+        verdict = Text("The deployment is INCOMPLETE.", "部署未完成。")
+        step = Text("Resolve the errors above, then repeat this command.", "请处理上述错误，然后重新执行本命令。")
+    else:
+        verdict, status = Text("The deployment succeeded.", "部署成功。"), shlex.join(("govcloud", "status", str(path)))
+        step = Text(f"Check the cloud's health: {status}", f"查看云的健康状况：{status}")
+        if report.configure is None:
+            verdict = Text("The OpenStack resources are built.", "OpenStack 资源已创建。")
+            step = Text(
+                "`deploy` without --until or --department also configures all hosts.",
+                "不带 --until 或 --department 的 `deploy` 还会配置全部主机。",
+            )
+    console.say(Text(f"\n{verdict.en} {tests.en}\n{step.en}", f"\n{verdict.zh}{tests.zh}\n{step.zh}"))
+    return code
 
 
 def rollout_tables(rebuilt: HostRollout | None, patched: HostRollout | None) -> Iterator[Table]:

@@ -10,11 +10,11 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 from govcloud.text import Text
+from govcloud.wrapping import MAX_WIDTH
 
 if TYPE_CHECKING:
     from dr_drills.workloads.attempts import Attempt, WorkloadClient
 
-WIDTH = 120
 WINDOW_S = 3.0
 """The length of the sliding window over which the test clients' throughput and latency are computed."""
 CLIENT_KINDS: dict[str, Text] = {
@@ -90,7 +90,7 @@ def has_duplicate_kind(kinds: Iterable[str]) -> bool:
     return any(number > 1 for number in counts.values())
 
 
-def format_status_lines(rows: Sequence[ClientGroupStatus], width: int = WIDTH) -> list[Text]:
+def format_status_lines(rows: Sequence[ClientGroupStatus], width: int = MAX_WIDTH) -> list[Text]:
     """Return the test clients' status as one line, or as one line per service if services share a client kind."""
     if not has_duplicate_kind(row.kind for row in rows):
         return [_format_line("", rows, width)] if rows else []

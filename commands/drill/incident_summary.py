@@ -7,9 +7,9 @@ from typing import Any
 
 from govcloud.console import Console, Table
 from govcloud.text import NOTHING, Text
+from govcloud.wrapping import MAX_WIDTH
 from topology.language.labels import VERDICTS
 
-WIDTH = 100
 _RESULTS = {
     "pass": Text("met", "已达到"),
     "fail": Text("MISSED", "未达到"),
@@ -24,7 +24,7 @@ def print_incident(console: Console, report: Mapping[str, Any]) -> None:
     incident = report["incident"]
     columns = (Text("incident", "事件"), Text(incident["id"], incident["id"]))
     console.say("")
-    console.print_table(Table(columns, tuple(_list_rows(report)), max_width=WIDTH))
+    console.print_table(Table(columns, tuple(_list_rows(report)), max_width=MAX_WIDTH))
     for copy in incident["saved"]:
         console.say(describe_saved_copy(copy))
         console.say(f"  {copy['command']}")

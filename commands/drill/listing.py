@@ -7,7 +7,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from textwrap import TextWrapper
 from typing import TYPE_CHECKING
 
 from commands.drill.tables import drill_table, scenario_table
@@ -18,7 +17,7 @@ from topology.model.values import duration
 
 if TYPE_CHECKING:
     from dr_drills.coverage.rehearsals import Rehearsal
-    from dr_drills.coverage.subjects import FailureCoverage, SubjectCoverage
+    from dr_drills.coverage.subjects import SubjectCoverage
     from topology.model import Cloud
 
 FAILURE_LABELS = {
@@ -32,13 +31,13 @@ FAILURE_LABELS = {
 RESULT_LABELS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "未通过"), "unknown": Text("unknown", "未知")}
 ENVIRONMENT_LABELS = {"lab": Text("lab", "实验环境"), "unknown": Text("environment unknown", "环境未知")}
 OVERDUE = Text("OVERDUE", "逾期")
-NAMES_WIDTH = 46
 
 
 def list_scenarios(console: Console, path: Path | None = None) -> int:
     """List the available scenarios and, given a topology, its drills, their last scheduled runs and the coverage."""
     from dr_drills.drills.scenarios.catalogue import list_scenario_names, load_named_scenario
 
+    console.limit_width()
     found = [load_named_scenario(name) for name in list_scenario_names()]
     document, tables = _describe_cloud(console, path) if path else ({"drills": {}}, ())
     scenarios = [one.model_dump(mode="json") for one in found]
@@ -68,22 +67,20 @@ def _describe_cloud(console: Console, path: Path) -> tuple[dict[str, object], tu
 
 def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> Table:
     """Return the table of when each application and database was last drilled. Identical results share a row."""
-    kinds = [kind for kind in FAILURE_LABELS if any(_is_in_use(one.failures[kind]) for one in coverage)]
     groups: dict[tuple[Text | str, ...], list[str]] = defaultdict(list)
     for one in coverage:
-        cells = (_describe_failure(cloud, one.failures[kind]) for kind in kinds)
+        rehearsals = _join(list(_describe_rehearsals(cloud, one)) or [Text("-", "-")])
         name = f"{one.current_name}*" if one.subject.kind == "database" else one.current_name
-        groups[one.tier or "-", duration(one.interval_s), *cells, _describe_next_due(cloud, one)].append(name)
+        groups[one.tier or "-", duration(one.interval_s), rehearsals, _describe_next_due(cloud, one)].append(name)
     columns = (
         Text("application or database*", "应用或数据库*"),
         Text("tier", "等级"),
         Text("every", "周期"),
-        *(FAILURE_LABELS[kind] for kind in kinds),
+        Text("last rehearsed", "最近一次演练"),
         Text("next due", "下次到期"),
     )
-    wrap = TextWrapper(NAMES_WIDTH, break_on_hyphens=False, break_long_words=False).fill
     rows = tuple(
-        (Text(*(wrap(text.replace("、", ", ")) for text in abbreviate_names(names))), *cells)
+        (Text(*(text.replace("、", ", ") for text in abbreviate_names(names))), *cells)
         for cells, names in groups.items()
     )
     overdue = sum(one.is_overdue for one in coverage)
@@ -94,23 +91,24 @@ def build_coverage_table(cloud: Cloud, coverage: Sequence[SubjectCoverage]) -> T
     return Table(columns, rows, title)
 
 
-def _is_in_use(failure: FailureCoverage) -> bool:
-    return bool(failure.is_required or failure.production or failure.elsewhere)
-
-
-def _describe_failure(cloud: Cloud, failure: FailureCoverage) -> Text:
-    lines = [_describe_rehearsal(cloud, one) for one in (failure.production, failure.elsewhere) if one]
-    if not lines:
-        return Text("never", "从未") if failure.is_required else Text("-", "-")
-    return _join([*lines, OVERDUE] if failure.is_overdue else lines)
+def _describe_rehearsals(cloud: Cloud, coverage: SubjectCoverage) -> Iterator[Text]:
+    """Yield the lines about each kind of failure that was rehearsed or has to be."""
+    for kind, label in FAILURE_LABELS.items():
+        failure = coverage.failures[kind]
+        runs = [_describe_rehearsal(cloud, one) for one in (failure.production, failure.elsewhere) if one]
+        if runs and failure.is_overdue:
+            runs[0] = Text(f"{runs[0].en}, {OVERDUE.en}", f"{runs[0].zh}，{OVERDUE.zh}")
+        if not runs and failure.is_required:
+            runs = [Text("never", "从未")]
+        yield from (Text(f"{label.en}: {run.en}", f"{label.zh}：{run.zh}") for run in runs)
 
 
 def _describe_rehearsal(cloud: Cloud, rehearsal: Rehearsal) -> Text:
     day = f"{to_local_time(cloud, rehearsal.at):%Y-%m-%d}"
     result = RESULT_LABELS.get(rehearsal.result, RESULT_LABELS["unknown"])
     if place := ENVIRONMENT_LABELS.get(rehearsal.environment):
-        return Text(f"{day}\n{result.en} ({place.en})", f"{day}\n{result.zh}（{place.zh}）")
-    return Text(f"{day}\n{result.en}", f"{day}\n{result.zh}")
+        return Text(f"{day} {result.en} ({place.en})", f"{day} {result.zh}（{place.zh}）")
+    return Text(f"{day} {result.en}", f"{day} {result.zh}")
 
 
 def _describe_next_due(cloud: Cloud, coverage: SubjectCoverage) -> Text:

@@ -10,9 +10,10 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Protocol, Self
 
 from commands.drill.applications import ApplicationStatus, format_application_status, summarize_application
-from commands.drill.client_status import WIDTH, find_failing_groups, format_status_lines, summarize_clients
+from commands.drill.client_status import find_failing_groups, format_status_lines, summarize_clients
 from commands.drill.events import format_event, format_incident_event
 from govcloud.text import Text
+from govcloud.wrapping import MAX_WIDTH
 
 if TYPE_CHECKING:
     from dr_drills.evidence.journal.event import Event
@@ -24,7 +25,7 @@ POLL_S = 0.2
 PLAIN_INTERVAL_S, LIVE_INTERVAL_S = 10.0, 2.0
 """Interval between client status lines while nothing changes: without a terminal, and on a terminal."""
 _TIME = "{:7.1f} s  "
-_TEXT_WIDTH = WIDTH - len(_TIME.format(0.0))
+_TEXT_WIDTH = MAX_WIDTH - len(_TIME.format(0.0))
 
 
 class ClientActivity(Protocol):
@@ -50,10 +51,7 @@ class StatusThrottle:
 
 
 class DrillProgressPrinter:
-    """Prints a drill's progress on stderr. `watch` returns the test clients, or None while none are running.
-
-    A drill's long lines are truncated. An incident's are left for the console to wrap, since the operator acts on them.
-    """
+    """Prints a drill's progress on stderr. `watch` returns the test clients, or None while none are running."""
 
     def __init__(
         self,
@@ -66,6 +64,7 @@ class DrillProgressPrinter:
     ) -> None:
         self._console, self._watch, self._seconds = console, watch, seconds
         self._watch_applications, self._is_incident = watch_applications, is_incident
+        console.limit_width()
         self._began = seconds()
         self._pace = StatusThrottle(LIVE_INTERVAL_S if console.err.isatty() else PLAIN_INTERVAL_S, self._began)
         self._over = Flag()
@@ -117,14 +116,4 @@ class DrillProgressPrinter:
 
     def _note(self, text: Text) -> None:
         at = _TIME.format(self._seconds() - self._began)
-        self._console.note(
-            Text(*(at + (one if self._is_incident else truncate_line(one, _TEXT_WIDTH)) for one in text))
-        )
-
-
-def truncate_line(text: str, cells: int) -> str:
-    """Return `text` on one line, truncated to `cells` terminal columns."""
-    from rich.cells import cell_len, set_cell_size
-
-    line = " ".join(text.splitlines())
-    return line if cell_len(line) <= cells else f"{set_cell_size(line, cells - 2).rstrip()} …"
+        self._console.note(Text(at + text.en, at + text.zh))

@@ -116,6 +116,7 @@ def run_drill(console: Console, path: Path, name: str, options: DrillOptions) ->
 
     if options.level == "tabletop":
         return show_drill_plan(console, path, name, options)
+    console.limit_width()
     if not load_named_scenario(name).is_recovery:
         remove_overdue_tests(path, load_cloud(path), console.note)
     with start_run(plan_drill(path, name, options, find_lab, console.note), options, console.note) as open_run:
@@ -225,12 +226,14 @@ def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
     """Print a drill's objectives (RTO, RPO) next to the measured outage and data loss; return them as JSON values."""
     summary = summarize_run(ended.report, ended.verdict, str(ended.page))
     document = {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}
+    page = Text(f"report: {ended.page}", f"报告：{ended.page}")
     if incident := ended.report.get("incident"):
         print_incident(console, ended.report)
-        console.say(Text(f"report: {ended.page}", f"报告：{ended.page}"))
+        console.say(page)
         return {**document, "verdict": ended.report["verdict"], "plan_verdict": ended.verdict, "incident": incident}
     for table in (*build_application_tables(summary.get("applications", ())), summary_table(summary)):
         console.print_table(table)
+    console.say(page)
     _note_untested(console, summary.get("not_tested", ()))
     for row in ended.reasons:
         console.note(Text(f"{row['rule']} {row['en']}", f"{row['rule']} {row['zh']}"))

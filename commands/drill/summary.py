@@ -63,7 +63,6 @@ def summary_table(summary: Mapping[str, Any]) -> Table:
             else []
         ),
         (Text("verdict", "结论"), "", VERDICTS[summary["verdict"]]),
-        (Text("report", "报告"), "", summary["report"]),
     ]
     return Table(columns, tuple(rows))
 

@@ -31,9 +31,9 @@ def scenario_table(scenarios: Iterable[Scenario]) -> Table:
     columns = (
         Text("scenario", "场景"),
         Text("description", "内容"),
-        Text("required options", "所需选项"),
+        Text("options", "所需选项"),
         Text("recovery", "恢复方式"),
-        Text("client outage", "客户端中断"),
+        Text("outage", "客户端中断"),
     )
     rows = tuple(
         (
@@ -41,7 +41,7 @@ def scenario_table(scenarios: Iterable[Scenario]) -> Table:
             Text(one.title.en, one.title.zh),
             " ".join(f"--{need}" for need in one.needs),
             one.recovery.by,
-            Text("none", "无") if one.expect.outage == "none" else Text("within the tier's RTO", "在等级 RTO 内"),
+            Text("none", "无") if one.expect.outage == "none" else Text("within RTO", "RTO 以内"),
         )
         for one in scenarios
     )
@@ -54,21 +54,17 @@ def drill_table(cloud: Cloud, calendars: Mapping[str, str], last_runs: Mapping[s
 
     columns = (
         Text("drill", "演练"),
-        Text("scenario", "场景"),
-        Text("target", "对象"),
+        Text("scenario and target", "场景与对象"),
         Text("level", "级别"),
-        Text("schedule", "时间"),
-        Text("window", "时间窗口"),
+        Text("schedule (window)", "时间（窗口）"),
         Text("last scheduled run", "最近一次定时运行"),
     )
     rows = tuple(
         (
             name,
-            one.scenario,
-            " ".join((*get_drill_targets(one).values(), *one.applications)),
+            "\n".join((one.scenario, *get_drill_targets(one).values(), *one.applications)),
             one.level,
-            calendars.get(name) or Text("manual", "手动"),
-            duration(one.window),
+            Text(*(f"{calendars.get(name) or manual} ({duration(one.window)})" for manual in Text("manual", "手动"))),
             _describe_scheduled_run(cloud, last_runs[name]) if name in last_runs else "",
         )
         for name, one in cloud.drills.items()

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from commands.drill.live import DrillProgressPrinter
 from commands.injector import find_lab
-from commands.plan_text import MAX_WIDTH, TO_TYPE, WRONG, build_section, describe_signing, format_command
+from commands.plan_text import TO_TYPE, WRONG, build_section, describe_signing, format_command
 from commands.recover import output
 from commands.recover.diagnosis import CloudDiagnosis, get_plans_folder, inspect_cloud
 from commands.recover.execution import (
@@ -55,7 +55,7 @@ def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     from dr_drills.drills.target_names import require_known_site
     from dr_drills.repair.observe import CloudInspector
 
-    console.max_width = MAX_WIDTH
+    console.limit_width()
     if options.watch and console.as_json:
         raise WrongUsage(
             Text("--watch cannot be combined with --json", "--watch 与 --json 不能同时使用"), code="options-conflict"
@@ -337,7 +337,7 @@ def switchover(console: Console, path: Path, options: RecoverOptions, service: s
     from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
     from dr_drills.repair.client_probes import probe_clients
 
-    console.max_width = MAX_WIDTH
+    console.limit_width()
     connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
     planned = plan_switchover(connection, options.to, service=service)
     result.way_out = output.describe_plan(planned)

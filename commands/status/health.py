@@ -17,13 +17,13 @@ from commands.status.summary import (
 from commands.tables import format_count
 from govcloud.console import Cell, Console, Table
 from govcloud.text import NOTHING, Text, abbreviate_names, join_texts
+from govcloud.wrapping import MAX_WIDTH
 
 if TYPE_CHECKING:
     from health.status.cloud import CloudStatus
     from health.status.report import EvaluatedView
     from stacks.rollout.status import SiteStatus
 
-WIDTH = 100
 _STATUS, _SUMMARY = Text("status", "状态"), Text("summary", "概况")
 _PROBLEM_COLUMNS = (Text("rule", "规则"), _STATUS, Text("subject", "对象"), Text("problem", "问题"))
 _SERVICE_COLUMNS = (Text("name", "名称"), Text("kind", "类型"), _STATUS, _SUMMARY)
@@ -59,10 +59,12 @@ def print_status(console: Console, status: CloudStatus, path: Path) -> int:
 def build_status_tables(summary: StatusSummary, status: CloudStatus) -> Iterator[Table]:
     problems = ((one.rule, HEALTH_LABELS[one.verdict], one.subject, one.description) for one in summary.problems)
     services = map(_build_service_row, status.services.views if status.services else ())
-    yield Table(_PROBLEM_COLUMNS, tuple(problems), Text("\nProblems", "\n问题"), WIDTH)
-    yield Table(_SERVICE_COLUMNS, tuple(services), Text("\nServices and links", "\n服务与线路"), WIDTH)
-    yield Table(_APPLICATION_COLUMNS, tuple(_list_application_rows(status)), Text("\nApplications", "\n应用"), WIDTH)
-    yield Table(_SITE_COLUMNS, tuple(map(build_site_row, status.sites.sites)), Text("\nSites", "\n数据中心"), WIDTH)
+    yield Table(_PROBLEM_COLUMNS, tuple(problems), Text("\nProblems", "\n问题"), MAX_WIDTH)
+    yield Table(_SERVICE_COLUMNS, tuple(services), Text("\nServices and links", "\n服务与线路"), MAX_WIDTH)
+    yield Table(
+        _APPLICATION_COLUMNS, tuple(_list_application_rows(status)), Text("\nApplications", "\n应用"), MAX_WIDTH
+    )
+    yield Table(_SITE_COLUMNS, tuple(map(build_site_row, status.sites.sites)), Text("\nSites", "\n数据中心"), MAX_WIDTH)
 
 
 def _build_service_row(one: EvaluatedView) -> tuple[Cell, ...]:

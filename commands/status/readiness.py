@@ -7,10 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.durations import format_duration
-from commands.status.health import WIDTH
 from govcloud.console import Console, Table
 from govcloud.errors import WrongUsage
-from govcloud.text import NOTHING, Text, abbreviate_names, join_texts
+from govcloud.text import Text, abbreviate_names, join_texts
 
 if TYPE_CHECKING:
     from operations.readiness.checks import ReadinessReport
@@ -71,11 +70,11 @@ def print_readiness(console: Console, report: ReadinessReport) -> int:
     totals = join_texts(
         *(Text(f"{counts[key]} {key}", f"{counts[key]} 项{label.zh}") for key, label in _LABELS.items() if counts[key])
     )
-    console.max_width = WIDTH
+    console.limit_width()
     console.print_document(report.document())
     console.say(Text(f"{report.cloud}: {verdict.en} ({totals.en})\n", f"{report.cloud}：{verdict.zh}（{totals.zh}）\n"))
     rows = ((one.check.name, _LABELS[one.verdict], one.check.requirement) for one in report.results)
-    console.print_table(Table(_COLUMNS, tuple(rows), NOTHING, WIDTH))
+    console.print_table(Table(_COLUMNS, tuple(rows)))
     _print_problems(console, report)
     _print_restore_times(console, report)
     console.say(_SCOPE)
@@ -95,7 +94,7 @@ def _print_restore_times(console: Console, report: ReadinessReport) -> None:
         for one in report.restore_times
     )
     if rows:
-        console.print_table(Table(_TIME_COLUMNS, rows, _TIME_TITLE, WIDTH))
+        console.print_table(Table(_TIME_COLUMNS, rows, _TIME_TITLE))
 
 
 def _format_seconds(seconds: float | None, *, is_estimate: bool = False) -> Text | str:

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from commands.drill.client_status import (
-    WIDTH,
     ClientGroupStatus,
     find_failing_groups,
     format_status_lines,
@@ -74,8 +73,8 @@ def test_longest_status_line_fits_the_width() -> None:
         ClientGroupStatus("permits", kind, 2, 2, 1234.5, 0.0, None)
         for kind in ("writer", "reader", "citizen", "resolver")
     ]
-    (line,) = format_status_lines(rows, WIDTH - 11)
+    (line,) = format_status_lines(rows, 109)
 
     assert line.en.startswith("writes FAIL 1234 s (2/2)  reads FAIL 1234 s")
-    assert len(line.en) <= WIDTH - 11
+    assert len(line.en) <= 109
     assert format_status_lines([]) == []

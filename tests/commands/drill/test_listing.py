@@ -6,7 +6,11 @@ import io
 import json
 from pathlib import Path
 
+import pytest
+from rich.cells import cell_len
+
 from commands.drill.listing import OVERDUE, build_coverage_table, list_scenarios
+from dr_drills.drills.scenarios.catalogue import list_scenario_names
 from dr_drills.evidence.journal.event import encode_events
 from dr_drills.evidence.journal.local import JOURNAL
 from govcloud.console import Console
@@ -30,6 +34,16 @@ def print_list(topology: Path, *, as_json: bool) -> tuple[str, str]:
     return out.getvalue(), err.getvalue()
 
 
+@pytest.mark.parametrize("lang", ["en", "zh"])
+def test_list_fits_100_columns_with_whole_names(topology: Path, lang: str) -> None:
+    """An operator copies the name of a scenario or a drill from it."""
+    out = io.StringIO()
+    list_scenarios(Console(lang, out=out, err=io.StringIO()), topology)
+
+    assert max(map(cell_len, out.getvalue().splitlines())) <= 100
+    assert {*list_scenario_names(), *load_cloud(topology).drills} <= set(out.getvalue().split())
+
+
 def test_coverage_of_a_large_city_fits_on_a_screen(topology: Path) -> None:
     """Applications with the same results share a row, and only the JSON names them all."""
     store_run(topology, "in-lab", encode_events(build_run()))
@@ -40,7 +54,6 @@ def test_coverage_of_a_large_city_fits_on_a_screen(topology: Path) -> None:
     assert 0 < len(names & words) < len(names)
     assert names <= set(print_list(topology, as_json=True)[0].split('"'))
     assert len(lines) < 45
-    assert max(len(line.rstrip()) for line in lines) <= 132
 
 
 def test_modified_journal_is_reported_and_does_not_count(topology: Path) -> None:
@@ -65,5 +78,5 @@ def test_row_shows_the_earliest_due_date_or_what_is_overdue() -> None:
     assert first[-1] == Text("2026-12-02", "2026-12-02")
     assert second[-1] == OVERDUE
     assert isinstance(second[-2], Text)
-    assert second[-2].en.startswith("2026-11-21")
+    assert "2026-11-21" in second[-2].en
     assert second[-2].en.endswith(OVERDUE.en)

@@ -10,14 +10,12 @@ from pathlib import Path
 import pytest
 from rich.cells import cell_len
 
-from commands.drill.client_status import WIDTH
 from commands.drill.live import (
     LIVE_INTERVAL_S,
     PLAIN_INTERVAL_S,
     POLL_S,
     DrillProgressPrinter,
     StatusThrottle,
-    truncate_line,
 )
 from dr_drills.workloads.attempts import ClientKind
 from govcloud.console import Console
@@ -41,7 +39,7 @@ def test_timeline_of_site_loss_matches_golden_file(lang: str) -> None:
         golden.write_text("\n".join(shown) + "\n", encoding="utf-8")
 
     assert shown == golden.read_text(encoding="utf-8").splitlines()
-    assert max(map(cell_len, shown)) <= WIDTH
+    assert max(map(cell_len, shown)) <= 100
 
 
 @pytest.mark.slow
@@ -84,11 +82,3 @@ def test_timeline_prints_client_status_from_background_thread() -> None:
 
     assert "writes FAIL for 5" in output
     assert output.count("\n") == 1
-
-
-def test_wide_text_is_truncated_to_its_columns() -> None:
-    """A Chinese character takes two columns, and line breaks are removed."""
-    assert truncate_line("a\nb", 10) == "a b"
-    assert cell_len(truncate_line("演练" * 40, 30)) <= 30
-    assert truncate_line("x" * 30, 30) == "x" * 30
-    assert truncate_line("x" * 31, 30).endswith(" …")

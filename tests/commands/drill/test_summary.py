@@ -38,7 +38,6 @@ def test_summary_of_site_loss_compares_objectives_with_measurements() -> None:
         ["acknowledged rows lost", "none", "0 of 731"],
         ["time to healthy after heal", "12.6 s"],
         ["verdict", "pass"],
-        ["report", PAGE],
     ]
 
 
