@@ -50,12 +50,18 @@ def redact_secrets(text: str, secrets: Iterable[str]) -> str:
     return text
 
 
+def _shorten_line(line: str) -> str:
+    """Leave out the middle of a long line, because a chain of errors ends with its cause."""
+    half = LINE_CHARACTERS // 2 - 3
+    return line if len(line) <= LINE_CHARACTERS else f"{line[:half]} ... {line[-half:]}"
+
+
 def summarize_output(output: str, secrets: Iterable[str]) -> str:
     """Return the last distinct lines of a program's output as one line, without secrets and stack frames."""
     # Redaction comes first, because a secret that has been cut short would no longer be recognised.
     lines = [line for line in redact_secrets(output, secrets).splitlines() if line.strip()]
     messages = [line for line in lines if not _STACK_FRAME.match(line)] or lines
-    newest_first = list(dict.fromkeys(line.strip()[:LINE_CHARACTERS] for line in reversed(messages)))[:SHOWN_LINES]
+    newest_first = list(dict.fromkeys(_shorten_line(line.strip()) for line in reversed(messages)))[:SHOWN_LINES]
     while sum(map(len, newest_first)) > SHOWN_CHARACTERS:
         newest_first.pop()
     text = "".join(filter(str.isprintable, " | ".join(reversed(newest_first))))

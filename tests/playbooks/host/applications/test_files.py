@@ -91,3 +91,12 @@ def test_summary_keeps_the_cause_and_drops_secrets() -> None:
 
     assert summary.endswith("no such table")
     assert not any(part in summary for part in ("k3y", "database-", "line-of-key"))
+
+
+def test_long_line_of_output_keeps_its_cause() -> None:
+    """PowerDNS prints its whole connection string before the reason for a failure."""
+    summary = summarize_output(f"Unable to connect: {'option=value ' * 100}: timeout expired", ())
+
+    assert "Unable to connect" in summary
+    assert summary.endswith("timeout expired")
+    assert len(summary) < 400
