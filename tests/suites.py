@@ -88,6 +88,7 @@ RELEASE_GROUPS = {
     ),
     "debian-upgrade": ("lab/test_release.py",),
     "virtual-postgresql": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",),
+    "virtual-application": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[application",),
     "virtual-machines": ("lab/virtual/",),
     "stock": ("stock/",),
 }

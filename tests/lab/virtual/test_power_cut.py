@@ -31,8 +31,9 @@ pytestmark = [
 ]
 
 TOWNS = {
-    "postgresql": Selection(
-        ("records", "quorum", APPLICATION, "caches"), ("packages", "files", "entrance"), ("south", "away")
+    "postgresql": Selection(("records", "quorum"), ("packages", "files", "entrance")),
+    "application": Selection(
+        (APPLICATION, "caches"), ("records", "quorum", "packages", "files", "entrance"), ("south", "away")
     ),
     "mysql": Selection(("content",), ("packages", "files", "entrance"), ("south", "away")),
     "object-store": Selection(("files", "entrance", "watch"), ("packages",)),

@@ -25,6 +25,7 @@ APPLICATION, FOLDER, CLIENT = "petitions-zones", "/srv/zones/exports", "petition
 BOOT_TIMEOUT_S = 1200.0
 NEEDS = {
     "records": {"db": {"database": "records"}},
+    APPLICATION: {"db": {"database": "records"}},
     "content": {"db": {"database": "content"}},
     "files": {"docs": {"bucket": "files", "size_gb": 1}},
 }
