@@ -62,7 +62,7 @@ def drill_table(cloud: Cloud, calendars: Mapping[str, str], last_runs: Mapping[s
     rows = tuple(
         (
             name,
-            "\n".join((one.scenario, *get_drill_targets(one).values(), *one.applications)),
+            " ".join((one.scenario, *get_drill_targets(one).values(), *one.applications)),
             one.level,
             Text(*(f"{calendars.get(name) or manual} ({duration(one.window)})" for manual in Text("manual", "手动"))),
             _describe_scheduled_run(cloud, last_runs[name]) if name in last_runs else "",

@@ -159,7 +159,7 @@ def require_stopped_rollout(city: ApplicationCity, hosts: list[str], cause: str)
     untouched = {host for host, _ in before & read_main_pids(city, hosts)}
 
     assert ended.code != 0, ended.text
-    assert cause in ended.text
+    assert cause in " ".join(ended.text.split())
     assert len(untouched) == len(hosts) - 1
     assert {one.name for one in list_ready_instances(city.read_application(TICKER))} == untouched
     city.write_record(TICKER)

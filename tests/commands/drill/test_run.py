@@ -74,15 +74,8 @@ def test_drill_list_of_a_topology_shows_its_drills_too(topology: Path) -> None:
     assert document(plain)["drills"] == {}
     assert list(document(json_console)["drills"]) == ["weekly", "table"]  # type: ignore[call-overload]  # a mapping of the document
     assert isinstance(text_console.out, io.StringIO)
-    (row,) = [line.split("  ") for line in text_console.out.getvalue().splitlines() if line.startswith("weekly")]
-    assert [cell.strip() for cell in row if cell.strip()] == [
-        "weekly",
-        "site-network-loss",
-        "donghai",
-        "functional",
-        "Sat 02:00 Asia/Shanghai",
-        "2h",
-    ]
+    row = text_console.out.getvalue().partition("\nweekly")[2].partition("\ntable")[0]
+    assert set(row.split()) == {"site-network-loss", "donghai", "functional", "Sat", "02:00", "Asia/Shanghai", "(2h)"}
 
 
 @pytest.mark.parametrize("kind", [field.name for field in fields(TargetSelection)])
