@@ -16,6 +16,7 @@ from typing import Self
 from dr_drills.workloads.attempt_log import AttemptLog
 from dr_drills.workloads.attempts import Attempt, WorkloadClient
 from dr_drills.workloads.backoff import LoadBackoff
+from dr_drills.workloads.waiting import find_last_acknowledged_time
 
 MAX_CONCURRENT_ATTEMPTS = 12
 """The limit on one client's concurrent attempts, which caps the load on a stalled site.
@@ -155,8 +156,8 @@ class WorkloadRunner:
     def _observe_last_interruption(self, state: _ClientState) -> None:
         """Continue a client whose last attempt failed, because that would be judged as an outage that never ended."""
         self._record_unfinished_attempts(state)
-        served_s = max((one.ended_s for one in state.finished if one.acknowledged), default=-math.inf)
-        while time.monotonic() < served_s + FINAL_WAIT_S + self._shutdown_wait_s:
+        served_s = find_last_acknowledged_time(state.finished)
+        while served_s is not None and time.monotonic() < served_s + FINAL_WAIT_S + self._shutdown_wait_s:
             if self._closed.is_set() or state.is_stopped or max(state.finished, key=attrgetter("began_s")).acknowledged:
                 return
             self._attempt_next_slot(state, self._closed)
