@@ -54,6 +54,7 @@ def test_coverage_of_a_large_city_fits_on_a_screen(topology: Path) -> None:
     assert 0 < len(names & words) < len(names)
     assert names <= set(print_list(topology, as_json=True)[0].split('"'))
     assert len(lines) < 45
+    assert max(map(cell_len, lines)) <= 100
 
 
 def test_modified_journal_is_reported_and_does_not_count(topology: Path) -> None:
@@ -78,5 +79,5 @@ def test_row_shows_the_earliest_due_date_or_what_is_overdue() -> None:
     assert first[-1] == Text("2026-12-02", "2026-12-02")
     assert second[-1] == OVERDUE
     assert isinstance(second[-2], Text)
-    assert "2026-11-21" in second[-2].en
+    assert second[-2].en.startswith("site: 2026-11-21")
     assert second[-2].en.endswith(OVERDUE.en)
