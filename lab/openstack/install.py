@@ -36,7 +36,7 @@ class RequiredPackage(NamedTuple):
 
 
 REQUIRED_PACKAGES = (
-    RequiredPackage(Path("/usr/sbin/mariadbd"), "mariadb-server"),
+    RequiredPackage(Path("/usr/sbin/mariadbd"), "mariadb-server-core"),
     RequiredPackage(Path("/usr/bin/mariadb"), "mariadb-client"),
     RequiredPackage(Path("/usr/bin/eatmydata"), "eatmydata"),
     RequiredPackage(MYSQLDB, "python3-mysqldb"),
@@ -123,10 +123,6 @@ def _make_venv(venv: Path) -> None:
         environ=index,
     )
     packages = next((venv / "lib").glob("python3*/site-packages"))
-    # OpenStack's tests are 40 % of the code to compile, and the lab never imports them.
-    run_command(
-        venv / "bin/python", "-m", "compileall", "-qq", "-j", "0", "-x", "/tests/", packages, seconds=PIP_TIMEOUT_S
-    )
     (packages / "MySQLdb").symlink_to(MYSQLDB)
 
 

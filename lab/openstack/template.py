@@ -139,7 +139,8 @@ def openstack_environment(venv: Path) -> dict[str, str]:
     """Return the environment variables for every process that runs in the OpenStack virtualenv."""
     return {
         "PYTHONPATH": str(GOVLAB_PARENT_DIR),
-        "PYTHONDONTWRITEBYTECODE": "1",
+        # The lab uses a small part of OpenStack, so each module is compiled when it is first imported.
+        "PYTHONDONTWRITEBYTECODE": "",
         "MALLOC_ARENA_MAX": "2",
         "XDG_CACHE_HOME": str(venv / "cache"),
     }
