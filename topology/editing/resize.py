@@ -49,7 +49,7 @@ def build_resize_patch(path: FilePath, sizes: Mapping[Path, FlavorSize]) -> byte
     if after is None or list(ReviewContext(after).server_sets) != expected:
         what = Text("the new sizes cannot be written safely into this YAML", "无法把新规格安全地写入该 YAML")
         fix = Text(
-            "run the command without --patch, and change the sizes by hand", "请去掉 --patch 执行，并手工修改规格"
+            "run the command without --output, and change the sizes by hand", "请去掉 --output 执行，并手工修改规格"
         )
         raise GateRefused(what, code="topology-edit-unsafe", where=str(path), fix=fix)
     root = find_patch_root(path)
