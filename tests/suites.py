@@ -86,6 +86,7 @@ RELEASE_GROUPS = {
     "controller-death-dr": (
         "lab/test_controller_death.py::test_run_completes_although_every_controller_is_killed[city-",
     ),
+    "upgrade-mysql": ("lab/installed/test_upgrade.py::test_upgrade_keeps_all_data[mysql",),
     "debian-upgrade": ("lab/test_release.py",),
     "virtual-postgresql": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",),
     "virtual-application": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[application",),

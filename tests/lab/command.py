@@ -15,6 +15,8 @@ from typing import Any
 
 LIMIT_SECONDS = 240.0
 PROGRAM = Path(sys.executable).with_name("govcloud")
+PROGRAM_VARIABLE = "GOVCLOUD_TEST_PROGRAM"
+"""Names another installation's command in the environment that a test passes."""
 
 
 @dataclass(frozen=True)
@@ -47,7 +49,7 @@ class RunningCommand:
         self.argv = words
         self.began = time.monotonic()
         self.process = subprocess.Popen(
-            [*through, PROGRAM, *words],
+            [*through, environ.get(PROGRAM_VARIABLE, PROGRAM), *words],
             env=environ,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,

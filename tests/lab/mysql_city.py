@@ -31,6 +31,19 @@ from tests.soak.mysql_city import MysqlCity, Sysbench
 TOPOLOGY = Path(__file__).parent / "mysql_city.yaml"
 SERVICE, WORDPRESS, WIKI, ARCHIVE = "content", "petitions-site", "petitions-wiki", "petitions-archive"
 SITES = ("north", "south", "away")
+CACHE_CLIENT = """
+import json, socket, sys
+settings = json.load(open("/etc/govcloud/application/active.json"))
+port = next(need["port"] for need in settings["needs"] if need["kind"] == "cache")
+try:
+    stream = socket.create_connection(("127.0.0.1", port), 0.5).makefile("rw", newline="")
+    for number, command in enumerate((f"AUTH {settings['secrets']['sessions']}", *sys.argv[1:])):
+        print(command, file=stream, flush=True)
+        answer = stream.readline().strip()
+        number and print(answer)
+except OSError:
+    pass
+"""
 HANG_THREADS = """
 import ctypes, os, sys
 SEIZE, INTERRUPT, ALL = 0x4206, 0x4207, 0x40000000
@@ -89,6 +102,11 @@ def query(city: ApplicationCity, application: str, *statements: str, site: int =
         for statement in statements:
             cursor.execute(statement)
         return list(cursor.fetchall())
+
+
+def ask_cache(city: ApplicationCity, site: str, *commands: str) -> list[str]:
+    """Send commands to the wiki's cache from one of its hosts, and return the lines of the answers."""
+    return city.run_on(f"{WIKI}-{site}-1", "python3", "-c", CACHE_CLIENT, *commands).splitlines()
 
 
 @dataclass

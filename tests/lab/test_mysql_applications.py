@@ -32,6 +32,7 @@ from tests.lab.mysql_city import (
     TOPOLOGY,
     WIKI,
     WORDPRESS,
+    ask_cache,
     create_operator,
     inject,
     keep_writing,
@@ -46,19 +47,6 @@ from tests.lab.ransomware import restore_with_approval
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
 UPLOADS = "/var/lib/wordpress/wp-content/uploads"
-CACHE_CLIENT = """
-import json, socket, sys
-settings = json.load(open("/etc/govcloud/application/active.json"))
-port = next(need["port"] for need in settings["needs"] if need["kind"] == "cache")
-try:
-    stream = socket.create_connection(("127.0.0.1", port), 0.5).makefile("rw", newline="")
-    for number, command in enumerate((f"AUTH {settings['secrets']['sessions']}", *sys.argv[1:])):
-        print(command, file=stream, flush=True)
-        answer = stream.readline().strip()
-        number and print(answer)
-except OSError:
-    pass
-"""
 CACHE_STATUS = """
 import json, sys, urllib.request
 print(any(one["is_serving"] for one in json.load(urllib.request.urlopen(f"http://{sys.argv[1]}:8008")).values()))
@@ -82,11 +70,6 @@ def test_a_site_loss_drill_measures_both_engines_and_wordpress(city: Application
     city.wait_until_healthy()
     report = city.run_drill("site-network-loss", "--site", site)
     assert [report["applications"][name]["records"]["lost"] for name in (WORDPRESS, WIKI)] == [0, 0]
-
-
-def ask_cache(city: ApplicationCity, site: str, *commands: str) -> list[str]:
-    """Send commands to the wiki's cache from one of its hosts, and return the lines of the answers."""
-    return city.run_on(f"{WIKI}-{site}-1", "python3", "-c", CACHE_CLIENT, *commands).splitlines()
 
 
 def list_cache_primaries(city: ApplicationCity) -> list[str]:

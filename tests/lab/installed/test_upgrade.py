@@ -1,0 +1,154 @@
+"""Upgrades a cloud that version 1.0 deployed and recovered from a disaster, as docs/how-to/upgrade.md describes."""
+
+from __future__ import annotations
+
+import itertools
+import shutil
+from contextlib import ExitStack
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from govcloud.polling import wait_until
+from tests.lab.application_city import ApplicationCity
+from tests.lab.conftest import add_third_party_application
+from tests.lab.disaster import TABLE, SqlClient
+from tests.lab.installed.clients import CacheClient, DatabaseClient, FolderClient, keep_writing
+from tests.lab.installed.installation import REPOSITORY, install_govcloud
+from tests.lab.mysql_city import WIKI, create_operator
+from tests.lab.ransomware import restore_with_approval
+from tests.lab.serve.deployed_city import (
+    SMALL_CITY,
+    THIRD_PARTY_APPLICATION,
+    THIRD_PARTY_FOLDER,
+    DeployedCity,
+    deployed,
+)
+from tests.soak.mysql_city import MysqlCity
+
+pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(5400)]
+
+VERSION_1_0 = f"{REPOSITORY}@fea55a82"
+ACTIVE_SITES = ("north", "south")
+UNREPLICATED_ID = 987654321
+RESTORED = {1, 2, 3}
+
+
+def add_wiki(city: DeployedCity) -> None:
+    with city.edit() as data:
+        services = data["services"]
+        services["caches"] = {"kind": "redis", "department": "operator", "placement": services["content"]["placement"]}
+        del data["departments"]["sports"], services["content"]["mysql"]
+    city.govcloud.run(
+        "app", "add", city.path, "petitions", "wiki", "--template=web", "--tier=important", "--from=mediawiki"
+    )
+
+
+CLOUDS = {"postgresql": (SMALL_CITY, add_third_party_application), "mysql": (MysqlCity.DEFAULT_TOPOLOGY, add_wiki)}
+SERVICES = {"postgresql": "records", "mysql": "content"}
+FOLDERS = {
+    "postgresql": (THIRD_PARTY_APPLICATION, THIRD_PARTY_FOLDER, "pdns"),
+    "mysql": (WIKI, "/var/lib/mediawiki/images", "www-data"),
+}
+
+
+def lose_city_and_fail_back(city: ApplicationCity, engine: str) -> list[Path]:
+    """Commit a row that the DR site never gets, so that the failback saves it. Return the reports' folders."""
+    client, sites = SqlClient(city.injector, engine, SERVICES[engine]), [f"--site={one}" for one in ACTIVE_SITES]
+    primary = client.create_table(ACTIVE_SITES)
+    assert client.insert(primary, range(1))
+    assert wait_until(lambda: client.list_ids("away"), 60, 0.5)
+    city.run("lab cut", "--site=away")
+    assert client.insert(primary, range(UNREPLICATED_ID, UNREPLICATED_ID + 1))
+    city.run("lab power off", *sites)
+    city.run("lab heal")
+    operator = create_operator(city, city.scratch / "approvers")
+    runs = operator.recover(1, *ACTIVE_SITES)["runs"]
+    city.run("lab power on", *sites)
+    city.run("lab up")
+    runs += operator.recover(0, signed=True)["runs"]
+    city.wait_until_healthy()
+    assert (len(runs), client.list_ids(primary)) == (2, {0})
+    return [Path(run["folder"]) for run in runs]
+
+
+def write_and_damage_data(database: DatabaseClient, folder: FolderClient) -> str:
+    """Return the time at which both held RESTORED."""
+    database.execute("CREATE TABLE ledger (id int PRIMARY KEY)")
+    for client, number in itertools.product((database, folder), RESTORED):
+        client.write(number)
+    intact_at = datetime.now(UTC).isoformat()
+    database.execute("DELETE FROM ledger WHERE id > 1")
+    folder.execute("rm 2.txt; echo 1 > 3.txt")
+    assert database.read() == folder.read() == {1}
+    return intact_at
+
+
+def upgrade_under_writes(city: ApplicationCity, database: DatabaseClient, folder: FolderClient) -> dict[str, list[int]]:
+    """Return the acknowledged writes that each client lost, if any."""
+    cache = CacheClient(city)
+    intervals = {database: 0.1, folder: 1.0} | ({cache: 0.3} if database.engine == "mysql" else {})
+    with ExitStack() as stack:
+        written = {one: stack.enter_context(keep_writing(one.write, 100, wait)) for one, wait in intervals.items()}
+        city.run("bundle")
+        city.run("plan")
+        print(city.run("deploy", "--yes").text)
+        city.wait_until_healthy()
+    lost = {}
+    for client, times in written.items():
+        present = cache.select_present(list(times)) if client is cache else client.read()
+        pause = max(later - earlier for earlier, later in itertools.pairwise(times.values()))
+        print(f"{type(client).__name__}: {len(times)} writes, longest pause {pause:.1f} s")
+        if missing := times.keys() - present:
+            lost[type(client).__name__] = sorted(missing)
+    return lost
+
+
+def check_saved_commits(city: ApplicationCity, engine: str) -> None:
+    """`status` names each copy, which holds the lost row."""
+    status, folder = city.run("status", "--json").out, f"/var/lib/{engine}/diverged"
+    pattern = "*.sql" if engine == "mysql" else "timeline-*"
+    copies = [
+        (host, path)
+        for host in (f"{SERVICES[engine]}-{site}-1" for site in ACTIVE_SITES)
+        for path in city.run_on(host, "sh", "-c", f"ls -d {folder}/{pattern} 2>/dev/null || true").split()
+    ]
+    assert copies
+    for host, path in copies:
+        query = f"cd /; sudo -u postgres {path}/query -d postgres -c 'TABLE {TABLE}'"
+        assert str(UNREPLICATED_ID) in city.run_on(
+            host, "sh", "-c", f"grep -a @1= {path}" if engine == "mysql" else query
+        )
+        assert path in status
+
+
+@pytest.mark.parametrize("engine", CLOUDS)
+def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> None:
+    """No write is lost, and the backups, file history, saved commits and reports of 1.0 still work."""
+    monkeypatch.chdir(tmp_path)
+    source, add_application = CLOUDS[engine]
+    lab = DeployedCity(tmp_path / "city", source)
+    new_environ = dict(lab.govcloud.environ)
+    lab.govcloud.environ |= install_govcloud(VERSION_1_0, tmp_path / "tool")
+    assert "--readiness" not in lab.govcloud.run("status", "--help").out
+    with deployed(lab, add_application):
+        old, new = (ApplicationCity(lab.path, one, tmp_path) for one in (lab.govcloud.environ, new_environ))
+        folder = FolderClient(old, *FOLDERS[engine])
+        old.run("app credentials", folder.application, "--output", tmp_path / "credentials")
+        database = DatabaseClient(engine, tmp_path / "credentials")
+        reports = lose_city_and_fail_back(old, engine)
+        heads = {one: shutil.copy(one / "head.json", tmp_path / f"{one.name}.head") for one in reports}
+        intact_at = write_and_damage_data(database, folder)
+
+        lab.govcloud.environ = new_environ
+        assert upgrade_under_writes(new, database, folder) == {}
+
+        for report, head in heads.items():
+            lab.govcloud.run("report", "verify", report, "--head", head)
+        check_saved_commits(new, engine)
+        restore_with_approval(new.run, new.path, tmp_path, "--application", folder.application, "--at", intact_at)
+        assert database.read() == folder.read() == RESTORED
+        print(new.run("restore", "--rehearse").text)
+        new.wait_until_healthy()
+        print(new.run("drill run", "site-network-loss", "--site=north").text)
