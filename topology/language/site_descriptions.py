@@ -110,7 +110,10 @@ SITE_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     },
     "Limits": {
         "api": Text("Timeout for one OpenStack API request.", "单次 OpenStack API 请求的超时时间。"),
-        "boot": Text("Timeout for a new server to accept SSH.", "等待新服务器可通过 SSH 登录的超时时间。"),
+        "boot": Text(
+            "Timeout for a new server to accept SSH. If unset, console output extends it.",
+            "等待新服务器可通过 SSH 登录的超时时间。未设置时，控制台有新输出即延长。",
+        ),
     },
     "Capacity": {
         "vcpus": _VCPUS,
