@@ -6,6 +6,7 @@ two cores cannot drill Redmine and Keycloak beside further applications.
 
 from __future__ import annotations
 
+import json
 import secrets
 import socket
 import ssl
@@ -121,9 +122,8 @@ def test_application_host_has_no_access_to_the_data_of_another(city: Application
     def find_secret(value: str) -> str:
         return city.run_on(host, "sh", "-c", 'grep -rlsF -e "$0" /etc /opt /var/lib/govcloud || true', value)
 
-    s3_secret = city.run_on(
-        redmine_host, "sh", "-c", ". /etc/govcloud/application/folder-*; echo $AWS_SECRET_ACCESS_KEY"
-    )
+    settings = json.loads(city.run_on(redmine_host, "cat", "/etc/govcloud/application/active.json"))
+    s3_secret = settings["secrets"]["attachments"]
     assert find_secret(own["db"]["password"])
     assert not any(map(find_secret, (other["db"]["password"], other["session_key"], s3_secret)))
 
