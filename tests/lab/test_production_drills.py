@@ -64,7 +64,7 @@ def list_fault_rules(small_city: DeployedCity) -> list[str]:
     return [
         line
         for line in snapshot_lab(small_city.layout)
-        if " nft: " in line and "elements" in line and "timeout" in line
+        if " nft: " in line and "elements" in line and "ipv4 timeout" in line
     ]
 
 
