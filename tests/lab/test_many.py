@@ -43,11 +43,19 @@ ABSENT_METRICS = {
     ),
     "govcloud_failovers_remaining",
     "govcloud_etcd_filter_up",
+    *(f"govcloud_mysql_{name}_timestamp_seconds" for name in ("agent", "backup", "backup_copy", "overuse")),
+    *(
+        f"govcloud_mysql_{name}"
+        for name in ("lag_seconds", "online", "saved_transactions", "serving", "unwritable_tables")
+    ),
+    *(f"govcloud_readiness_{name}" for name in ("passed", "timestamp_seconds")),
+    *(f"govcloud_redis_{name}" for name in ("replicating", "serving")),
     # Events that have not occurred.
     "govcloud_archive_lost_timestamp_seconds",
     "govcloud_archive_queue_oldest_timestamp_seconds",
     "govcloud_backup_expired_early_timestamp_seconds",
     "govcloud_diverged_transactions",
+    "govcloud_log_deleted_timestamp_seconds",
     "govcloud_rewind_refused",
     "govcloud_tenant_overuse_timestamp_seconds",
     "govcloud_write_stalled_seconds",
