@@ -159,7 +159,7 @@ def test_mark_of_a_killed_controller_expires(city: DeployedCity, controller: Tim
     """The drill is killed before its fault. The mark's file stays on the server, and Prometheus stops using it."""
     _, unit = fire_site_loss(city, controller, is_permitted=True)
     (server,) = city.fleet.of_kind("monitoring")
-    assert wait_until(lambda: "== gate" in controller.read_log(unit) or has_ended(controller, unit), 180, 0.2)
+    assert wait_until(lambda: "== health gate" in controller.read_log(unit) or has_ended(controller, unit), 180, 0.2)
     controller.run("systemctl", "kill", "--signal=KILL", unit)
     (folder,) = (file.parent for file in controller.files.rglob("drills/*/journal.jsonl"))
     live = f'govcloud_drill_mark_expiry_timestamp_seconds{{job="drill-mark",drill="{folder.name}"}} > time()'
