@@ -74,6 +74,7 @@ def test_status_reports_an_unreachable_site_as_unknown(demo_city: DeployedCity) 
 
     assert ended.code == 5, ended.text
     assert "unknown" in ended.out
+    demo_city.wait_until_healthy()
 
 
 @pytest.mark.bench
@@ -131,6 +132,7 @@ def test_write_is_not_acknowledged_before_the_other_site_has_it(demo_city: Deplo
     print(f"a write takes {usual_s:.2f} s, without the copy it had no answer after {blocked_s:.2f} s")
     assert usual_s < BLOCKED_S < blocked_s
     assert look_up_receipt(demo_city.web, app.address, given.number) is not None
+    demo_city.wait_until_healthy()
 
 
 def dr_lag(demo_city: DeployedCity) -> tuple[int | None, float | None]:
