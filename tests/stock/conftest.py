@@ -20,7 +20,8 @@ from tests.time_server import serve_time
 
 STOCK = [
     pytest.mark.stock,
-    pytest.mark.timeout(3600),
+    # The first run spends most of an hour in the fixture, whose steps have their own limits.
+    pytest.mark.timeout(3600, func_only=True),
     # openstacksdk warns of what openstacksdk itself still does.
     pytest.mark.filterwarnings("ignore::PendingDeprecationWarning"),
 ]
