@@ -86,9 +86,6 @@ def _check_production_plan(
 
     Only the first makes `drill plan` fail, because a plan is usually reviewed outside the drill's time window. Tabletop
     exercises inject no faults and are never refused.
-
-    Only the former fails the plan, because a plan is usually reviewed outside the window. A tabletop exercise injects
-    nothing, so any scenario will do.
     """
     from dr_drills.drills.fault_environment import FaultEnvironment, find_lab_only_refusal, find_production_refusal
     from dr_drills.drills.guards.policy import list_refusals
