@@ -38,6 +38,7 @@ from playbooks.host.mysql.settings import (
     read_record,
     write_record,
 )
+from playbooks.host.mysql.space import purge_stored_logs, read_previous_gtids
 from playbooks.host.paths import TLS
 from playbooks.host.status_http import fetch_status
 
@@ -196,7 +197,7 @@ def back_up(settings: Settings) -> None:
         try:
             if BASE_WANTED.exists() or time.time() - read_base_time() > DAY_S:
                 with _keep_storing_logs(settings):
-                    _store_base(Repository(settings))
+                    _store_base(settings)
                 EXPIRED_AT.unlink(missing_ok=True)
                 snapshots = store_logs(settings)
         finally:  # the copy may have failed because the store is full
@@ -220,11 +221,6 @@ def store_logs(settings: Settings) -> list[Snapshot]:
         restorable = {"base": chain[0].at, "until": at} if chain else {"base": 0}
         write_record(BACKUP_RECORD, read_record(BACKUP_RECORD, {}) | restorable | {"gtids": until})
         return snapshots
-
-
-def read_previous_gtids(server: Server, log: str) -> str:
-    """Return the transactions that were logged before a binary log, which its second event lists."""
-    return str(server.run("SHOW BINLOG EVENTS IN %s LIMIT 1, 1", log)[0][-1])
 
 
 def _link_logs(server: Server, folder: Path) -> tuple[float, str, str]:
@@ -281,9 +277,12 @@ def remove_leftovers() -> None:
                 shutil.rmtree(folder, ignore_errors=True)
 
 
-def _store_base(repository: Repository) -> None:
+def _store_base(settings: Settings) -> None:
+    repository = Repository(settings)
     with Server() as server, _clear_folder(BASE_FOLDER) as copy:
-        require_room(size := sum(read_sizes(server).values()))
+        size = sum(read_sizes(server).values())
+        purge_stored_logs(server, settings, size + RESERVE_BYTES)
+        require_room(size)
         began, before = time.time(), server.read_value("SELECT @@gtid_executed")
         with copy_other_engines(server, copy):
             server.run("CLONE LOCAL DATA DIRECTORY = %s", str(copy))

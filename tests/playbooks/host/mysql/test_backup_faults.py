@@ -30,11 +30,11 @@ except settings.ToolFailed as error:
 """
 SLOW_COPY = """
 backup.LOGS_INTERVAL_S, store = 0.1, backup._store_base
-def store_late(repository):
+def store_late(own):
     began = time.time()
     while settings.read_record(backup.BACKUP_RECORD, {})["until"] < began:
         time.sleep(0.1)
-    store(repository)
+    store(own)
 backup._store_base = store_late
 restore.back_up(own)
 """

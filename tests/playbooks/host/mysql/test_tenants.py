@@ -28,6 +28,14 @@ usage = space.shutil.disk_usage("/")._replace(total=1000, free={free})
 space.shutil.disk_usage = lambda _: usage
 space.purge_stored_logs(server.Server(), own)
 """
+COPY_WITHOUT_SPACE = """
+usage = backup.shutil.disk_usage("/")._replace(total=1000, free=500)
+oldest = min(settings.DATA.glob("binlog.0*"))
+backup.shutil.disk_usage = lambda _: usage if oldest.exists() else usage._replace(free=1 << 40)
+backup.BASE_WANTED.touch()
+backup.back_up(own)
+print(backup.BASE_WANTED.exists())
+"""
 
 
 def read_status(mysql: MysqlHost):
@@ -101,22 +109,37 @@ def test_what_a_session_has_written_does_not_count_as_its_memory(mysql: MysqlHos
     assert 16 <= size >> 20 < 20
 
 
+def store_logs(mysql: MysqlHost) -> str:
+    """Return the stored transactions, once the agent knows of them."""
+    [(stored,)] = mysql.query_as_root("SELECT @@gtid_executed")
+    mysql.run_action("backup")
+    wait_for(lambda: read_status(mysql)["backup"]["gtids"] == stored)
+    return stored
+
+
 def test_a_nearly_full_volume_loses_only_stored_logs_and_everything_restores(mysql: MysqlHost) -> None:
     """The table asks for an engine that keeps no rows, so the restore must also replace that as the server did."""
     mysql.query(SHOP, "SET sql_mode = ''", "CREATE TABLE notes (id int PRIMARY KEY) ENGINE = BLACKHOLE")
     mysql.query(SHOP, "INSERT INTO notes VALUES (1)")
-    [(stored,)] = mysql.query_as_root("SELECT @@gtid_executed")
-    mysql.run_action("backup")
-    wait_for(lambda: read_status(mysql)["backup"]["gtids"] == stored)
+    stored = store_logs(mysql)
+    [(earlier,)] = mysql.query_as_root("SELECT @@gtid_purged")
     mysql.query(SHOP, "INSERT INTO notes VALUES (2)")
     mysql.query_as_root("FLUSH BINARY LOGS")
 
-    for free, purged in ((201, ""), (199, stored)):
+    for free, purged in ((201, earlier), (199, stored)):
         mysql.run_python(PURGE.format(free=free))
         assert mysql.query_as_root("SELECT @@gtid_purged") == [(purged,)]
 
     mysql.run_action("compare", at=time.time(), databases=[SHOP])
     assert mysql.query_scratch(SHOP, "TABLE notes") == [(1,), (2,)]
+
+
+def test_stored_logs_make_room_for_the_daily_copy(mysql: MysqlHost) -> None:
+    """Half of the volume is free, which is enough for the agent but not for a copy."""
+    mysql.query(SHOP, "CREATE TABLE notes (id int PRIMARY KEY)")
+    store_logs(mysql)
+
+    assert mysql.run_python(COPY_WITHOUT_SPACE) == b"False\n"
 
 
 @pytest.fixture
