@@ -62,7 +62,7 @@ def lose_city_and_fail_back(city: ApplicationCity, engine: str) -> list[Path]:
     city.run("lab cut", "--site=away")
     assert client.insert(primary, range(UNREPLICATED_ID, UNREPLICATED_ID + 1))
     city.run("lab power off", *sites)
-    city.run("lab heal")
+    city.run("lab heal", "--site=away")
     operator = create_operator(city, city.scratch / "approvers")
     runs = operator.recover(1, *ACTIVE_SITES)["runs"]
     city.run("lab power on", *sites)
