@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
 from govcloud.text import MAX_CHOICES, Text, abbreviate_names
 from lab import cut, guests
-from lab.hosts import cgroups, disk_faults
+from lab.hosts import cgroups, disk_faults, nics
 from lab.hosts.lookup import find_machine, list_machines
 from lab.hosts.machine import LabMachine
 from lab.layout import LabLayout
@@ -68,10 +68,10 @@ def power_off(cloud: Cloud, layout: LabLayout, targets: PowerTargets) -> tuple[s
         already = read_powered_off(layout)
         was_cut = {fault.name for fault in read_faults(layout.run) if fault.act == "cut" and fault.kind == "site"}
         write_powered_off(layout, {**{name: name in was_cut for name in names}, **already})
+        if names:  # before the kill, or the kernel would deliver unsent data and close the connections
+            cut.cut_targets(cloud, layout, cut.NetworkTargets(sites=names))
         for name in names:
             _kill_site(sites[name])
-        if names:
-            cut.cut_targets(cloud, layout, cut.NetworkTargets(sites=names))
         for host in hosts:
             host.stop()
     return (*names, *targets.hosts)
@@ -123,6 +123,7 @@ def _kill_site(site: LabSite) -> None:
     cgroups.kill(site.namespace, 0.0)
     for machine in list_machines(site.namespace, site.folder):
         disk_faults.resume_disk(machine.folder)  # a process that waits for a stalled disk cannot die
+        nics.set_nics_down(machine.namespace)
     if cgroups.is_populated(site.namespace) and not cgroups.kill(site.namespace):
         raise OutsideFailed(
             Text("some processes of the site's hosts could not be killed", "该站点主机的部分进程无法终止"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -295,7 +296,12 @@ def test_site_power_cycle_restarts_only_running_hosts(town: Town, pair: tuple[Se
         town.cloud.compute.stop_server(other)
     town.await_state(other, "SHUTOFF")
     cloud, place, targets = town.city.cloud, town.place, power.PowerTargets(sites=(SITE,))
-    power.power_off(cloud, place, targets)
+    town.operator.run(town.address(server), "true")
+    with socket.create_connection((town.address(server), 22), timeout=5) as connection:
+        assert connection.recv(1000).startswith(b"SSH")
+        power.power_off(cloud, place, targets)
+        with pytest.raises(TimeoutError):  # a host without power cannot close its connections
+            connection.recv(1000)
     row = next(row for row in read_lab_status(cloud, place) if row.site == SITE)
     assert (row.state, set(row.answers.values())) == ("off", {None})
     assert not any(host.running for host in row.hosts)
