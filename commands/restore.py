@@ -228,9 +228,11 @@ def _show_comparison(console: Console, report: RestoreReport) -> None:
     from dr_drills.evidence.report.words import TABLE_STATES, change
 
     for copy in report.copies:
+        databases = {one.database for one in copy.tables}
+        name = f"{report.service}/{databases.pop()}" if len(databases) == 1 else report.service
         title = Text(
-            f"{report.service} as of {copy.at}, from {copy.repository} in {copy.seconds:g} s",
-            f"{report.service} 在 {copy.at} 的状态，取自 {copy.repository}，用时 {copy.seconds:g} 秒",
+            f"{name} as of {copy.at}, from {copy.repository} in {copy.seconds:g} s",
+            f"{name} 在 {copy.at} 的状态，取自 {copy.repository}，用时 {copy.seconds:g} 秒",
         )
         rows = (
             (
