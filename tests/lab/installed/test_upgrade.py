@@ -16,7 +16,7 @@ from tests.lab.conftest import add_third_party_application
 from tests.lab.disaster import TABLE, SqlClient
 from tests.lab.installed.clients import CacheClient, DatabaseClient, FolderClient, keep_writing
 from tests.lab.installed.installation import REPOSITORY, install_govcloud
-from tests.lab.mysql_city import WIKI, create_operator
+from tests.lab.mysql_city import WIKI, create_operator, name_member, wait_for_group
 from tests.lab.ransomware import restore_with_approval
 from tests.lab.serve.deployed_city import (
     SMALL_CITY,
@@ -73,6 +73,16 @@ def lose_city_and_fail_back(city: ApplicationCity, engine: str) -> list[Path]:
     return [Path(run["folder"]) for run in runs]
 
 
+def find_primary_site(city: ApplicationCity, engine: str) -> str:
+    return wait_for_group(city) if engine == "mysql" else city.find_primary_site()
+
+
+def run_backup_timer(city: ApplicationCity, engine: str) -> None:
+    """MySQL backs up every five minutes, whereas PostgreSQL archives continuously."""
+    if engine == "mysql":
+        city.run_on(name_member(wait_for_group(city)), "systemctl", "start", "govcloud-mysql-backup")
+
+
 def write_and_damage_data(database: DatabaseClient, folder: FolderClient) -> str:
     """Return the time at which both held RESTORED."""
     database.execute("CREATE TABLE ledger (id int PRIMARY KEY)")
@@ -93,7 +103,7 @@ def upgrade_under_writes(city: ApplicationCity, database: DatabaseClient, folder
         written = {one: stack.enter_context(keep_writing(one.write, 100, wait)) for one, wait in intervals.items()}
         city.run("bundle")
         city.run("plan")
-        print(city.run("deploy", "--yes").text)
+        print(f"upgraded in {city.run('deploy', '--yes').seconds:.0f} s")
         city.wait_until_healthy()
     lost = {}
     for client, times in written.items():
@@ -139,7 +149,9 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         database = DatabaseClient(engine, tmp_path / "credentials")
         reports = lose_city_and_fail_back(old, engine)
         heads = {one: shutil.copy(one / "head.json", tmp_path / f"{one.name}.head") for one in reports}
+        run_backup_timer(old, engine)
         intact_at = write_and_damage_data(database, folder)
+        run_backup_timer(old, engine)
 
         lab.govcloud.environ = new_environ
         assert upgrade_under_writes(new, database, folder) == {}
@@ -149,6 +161,6 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         check_saved_commits(new, engine)
         restore_with_approval(new.run, new.path, tmp_path, "--application", folder.application, "--at", intact_at)
         assert database.read() == folder.read() == RESTORED
-        print(new.run("restore", "--rehearse").text)
+        new.run("restore", "--rehearse")
         new.wait_until_healthy()
-        print(new.run("drill run", "site-network-loss", "--site=north").text)
+        new.run_drill("site-network-loss", "--site", find_primary_site(new, engine))
