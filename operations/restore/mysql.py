@@ -59,7 +59,10 @@ def run_action(service: RestoreService, host: str, action: str, content: Iterabl
 def _build_error(service: RestoreService, host: str, code: str, detail: str) -> GovcloudError:
     if code == "time":
         what = Text("no backup covers that time", "没有备份覆盖该时刻")
-        fix = Text("omit --at to list the restorable times", "去掉 --at 可列出可恢复的时间")
+        fix = Text(
+            "omit --at to list the restorable times; if a failback was near that time, choose an earlier one",
+            "去掉 --at 可列出可恢复的时间；若该时刻前后发生过回切，请选择更早的时刻",
+        )
         return InputInvalid(what, code="restore-time-not-covered", where=service.name, fix=fix)
     if code == "interrupted":
         return build_stopped_error(service.name)
