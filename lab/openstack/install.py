@@ -36,12 +36,13 @@ class RequiredPackage(NamedTuple):
 
 
 REQUIRED_PACKAGES = (
-    RequiredPackage(Path("/usr/sbin/mariadbd"), "mariadb-server-core"),
+    RequiredPackage(Path("/usr/sbin/mariadbd"), "mariadb-server"),
     RequiredPackage(Path("/usr/bin/mariadb"), "mariadb-client"),
     RequiredPackage(Path("/usr/bin/eatmydata"), "eatmydata"),
     RequiredPackage(MYSQLDB, "python3-mysqldb"),
     RequiredPackage(Path("/usr/sbin/nft"), "nftables"),
     RequiredPackage(Path("/bin/ip"), "iproute2"),
+    RequiredPackage(Path("/sbin/sysctl"), "procps"),
     RequiredPackage(Path("/usr/bin/nsenter"), "util-linux"),
     RequiredPackage(Path("/usr/bin/systemd-nspawn"), "systemd-container"),
     RequiredPackage(Path("/usr/sbin/mkfs.ext4"), "e2fsprogs"),
