@@ -99,6 +99,7 @@ cmp -s "$SWIFT_LOCK" "$tools/swift/lock.txt" || start_job install_swift
 prerequisites='' installed='' unpacked=''
 has systemd-analyze || installed="$installed systemd"
 has ip || installed="$installed iproute2"
+has pgrep || installed="$installed procps"
 has curl || prerequisites="$prerequisites curl"
 has nft || installed="$installed nftables"
 has s3fs || installed="$installed s3fs"
