@@ -2,23 +2,15 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from tests.lab.installed.installation import REPOSITORY, install_govcloud
 from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity, deployed
-from tests.repository.sources import ROOT
+from tests.repository.test_wheel import build_wheel
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
-
-
-def build_wheel(folder: Path) -> Path:
-    argv = [sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder]
-    subprocess.run(argv, cwd=ROOT, check=True, timeout=120)
-    return next(folder.glob("*.whl"))
 
 
 @pytest.mark.parametrize("source", ["wheel", "git"])
