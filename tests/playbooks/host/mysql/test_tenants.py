@@ -121,8 +121,8 @@ def test_a_nearly_full_volume_loses_only_stored_logs_and_everything_restores(mys
     """The table asks for an engine that keeps no rows, so the restore must also replace that as the server did."""
     mysql.query(SHOP, "SET sql_mode = ''", "CREATE TABLE notes (id int PRIMARY KEY) ENGINE = BLACKHOLE")
     mysql.query(SHOP, "INSERT INTO notes VALUES (1)")
-    stored = store_logs(mysql)
     [(earlier,)] = mysql.query_as_root("SELECT @@gtid_purged")
+    stored = store_logs(mysql)
     mysql.query(SHOP, "INSERT INTO notes VALUES (2)")
     mysql.query_as_root("FLUSH BINARY LOGS")
 
