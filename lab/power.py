@@ -123,7 +123,7 @@ def _kill_site(site: LabSite) -> None:
     cgroups.kill(site.namespace, 0.0)
     for machine in list_machines(site.namespace, site.folder):
         disk_faults.resume_disk(machine.folder)  # a process that waits for a stalled disk cannot die
-        nics.set_nics_down(machine.namespace)
+        nics.set_nics_down(machine.namespace)  # so that it stays silent when the site is reconnected
     if cgroups.is_populated(site.namespace) and not cgroups.kill(site.namespace):
         raise OutsideFailed(
             Text("some processes of the site's hosts could not be killed", "该站点主机的部分进程无法终止"),
