@@ -55,7 +55,8 @@ class PatroniProcess:
         argv = [*AS_POSTGRES, *READ_ANYWHERE, sys.executable, *self._program, self.root / "patroni.yml"]
         with (self.root / "log").open("a") as log:
             environ = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8"}
-            self._process = subprocess.Popen(argv, cwd="/", env=environ, stdout=log, stderr=log)
+            # `kill` finds the process that starts PostgreSQL by this folder: its arguments do not name the node.
+            self._process = subprocess.Popen(argv, cwd=self.root, env=environ, stdout=log, stderr=log)
 
     def stop(self):
         """Stop Patroni and PostgreSQL cleanly."""
@@ -106,7 +107,9 @@ class PatroniProcess:
         """End everything that runs on the node, as a crash does: a rewind or a starting server outlives Patroni."""
         self._process.kill()
         self._process.wait()
-        assert wait_until(lambda: not self._kill_processes(), 30, 0.05), "a process of the node did not end"
+        # One scan misses a process whose parent starts it and exits during that scan.
+        is_quiet = wait_until(lambda: not (self._kill_processes() or self._kill_processes()), 30, 0.05)
+        assert is_quiet, "a process of the node did not end"
 
     def _kill_processes(self):
         """Kill the processes that work in the node's folder or name it in their arguments, and return them."""
