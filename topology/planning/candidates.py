@@ -60,6 +60,10 @@ def _list_city_contexts(state: ClusterState) -> Iterator[PlanContext]:
     yield from (PlanContext(_list_others(state.city, to), to) for to in reachable)
 
 
+def _list_reprotect_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    yield PlanContext(_list_others(state.city, state.holder), state.holder)
+
+
 def _list_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
     """Yield a failover to each active site that can be elected, the one with the newest data first.
 
@@ -111,7 +115,7 @@ def _list_restart_contexts(state: ClusterState) -> Iterator[PlanContext]:
 
 
 FAILOVER = CandidatePlan(PlanKind.FAILOVER, _list_failover_contexts)
-REPROTECT = CandidatePlan(PlanKind.REPROTECT, _list_city_contexts)
+REPROTECT = CandidatePlan(PlanKind.REPROTECT, _list_reprotect_contexts)
 RESTART = CandidatePlan(PlanKind.RESTART, _list_restart_contexts)
 FORCED_FAILOVER = CandidatePlan(PlanKind.FORCED_FAILOVER, list_forced_contexts)
 FORCED_TAKEOVER = CandidatePlan(PlanKind.FORCED_FAILOVER, _list_forced_takeover_contexts)

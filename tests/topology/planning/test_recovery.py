@@ -99,6 +99,15 @@ def test_diagnosis_names_the_situation_and_its_recovery_plan(situation: str) -> 
     assert diagnose(truth) == (situation, kind)
 
 
+def test_no_step_is_refused_for_a_site_that_has_no_primary() -> None:
+    """While a standby catches up by itself, such a refusal would tell the operator that the primary is elsewhere."""
+    truth, _ = STATES["without-copy"]
+
+    diagnosis = diagnose_service(truth.observe(OPERATOR), is_needed=lambda _: False)
+
+    assert (diagnosis.plan, diagnosis.refused) == (None, ())
+
+
 def test_lost_primary_is_replaced_before_its_lease_expires() -> None:
     """With a synchronous standby available, failover is recommended at once."""
     truth = replace(HEALTHY.write("a"), cut=frozenset({"a"}))
