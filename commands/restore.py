@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from commands.plan_text import format_command
 from commands.terminal import create_terminal
 from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
@@ -151,14 +152,22 @@ def restore_to_time(console: Console, service: RestoreService, request: RestoreR
         )
     elif not report.changes and not report.errors:
         console.say(Text("nothing was changed", "未做任何修改"))
-    if report.scratch:
-        console.say(
-            Text(
-                f"the temporary instance is kept for 4 hours: {report.scratch}",
-                f"临时实例保留 4 小时：{report.scratch}",
-            )
-        )
+    if report.logins:
+        _show_logins(console, service.path, report.logins)
     return finish_report(console, report)
+
+
+def _show_logins(console: Console, path: Path, logins: Sequence[str]) -> None:
+    console.say(
+        Text(
+            "the temporary instance is kept for 4 hours; to query it, run in the recovery directory:",
+            "临时实例保留 4 小时；如需查询，请在恢复目录中执行：",
+        )
+    )
+    for login in logins:
+        console.say(f"    {login}")
+    console.say(Text("to export that directory, which holds private keys:", "导出该目录（内含私钥）："))
+    console.say(format_command("govcloud", "inventory", path, "--output", "by-hand"))
 
 
 def rebuild_cluster(

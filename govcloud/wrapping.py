@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from unicodedata import east_asian_width
 
 _COMMAND = re.compile(
-    r"(?:^|(?<=: )|(?<=：))(?:govcloud|openstack|sudo|journalctl|systemctl) "
+    r"(?:^|(?<=: )|(?<=：))(?:govcloud|openstack|ssh -F|sudo|journalctl|systemctl) "
     r"(?:'[^']*'|\"[^\"]*\"|(?![,;] )[^'\"`()，；。（])+$"
 )
 """A command that is a whole line or ends one after a colon. Punctuation outside quotes shows that prose follows."""

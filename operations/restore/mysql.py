@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import shlex
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
@@ -134,8 +133,7 @@ def compare_databases(
     replaced = {"table_to_replace": request.table} if request.put_back and request.table else {}
     result = run_action(service, host, "compare", (), at=request.at.timestamp(), databases=databases, **replaced)
     if request.keep:
-        ssh, *rest = service.build_ssh_command(host, *SCRATCH_CLIENT)
-        report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
+        report.logins.append(service.format_login_command(host, *SCRATCH_CLIENT))
     else:
         stack.callback(remove_scratch, service, host)
     if request.table:

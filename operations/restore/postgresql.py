@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -63,10 +62,8 @@ def compare_databases(
     report.copies.append(_build_copy_result(scratch, request.at, began, restored, live))
     if request.keep:
         psql = ("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-h", scratch.socket)
-        ssh, *rest = service.build_ssh_command(
-            scratch.host, *psql, min(restored, key=lambda name: name == MAINTENANCE_DATABASE)
-        )
-        report.scratch = "; ".join(filter(None, (report.scratch, shlex.join([ssh, "-t", *rest]))))
+        first = min(restored, key=lambda name: name == MAINTENANCE_DATABASE)
+        report.logins.append(service.format_login_command(scratch.host, *psql, first))
     todo = _plan_put_back(service, request, restored, live)
     entries = [
         PlannedChange(action=one.action, second_person=one.overwrites, database=one.database, table=request.table)

@@ -88,7 +88,7 @@ class RestoreReport:
     seconds: float = 0.0
     copies: list[RestoredCopy] = field(default_factory=list)
     files: list[dict[str, Any]] = field(default_factory=list)
-    scratch: str | None = None
+    logins: list[str] = field(default_factory=list)
     beside: list[str] = field(default_factory=list)
     plan_sha256: str | None = None
     approval: dict[str, Any] | None = None
@@ -153,8 +153,9 @@ class RestoreReport:
         }
 
     def _state(self) -> dict[str, Any]:
-        own = {name: value for name, value in vars(self).items() if name not in {"journal", "examples"}}
+        own = {name: value for name, value in vars(self).items() if name not in {"journal", "examples", "logins"}}
         return own | {
+            "scratch": "; ".join(self.logins) or None,
             "copies": [asdict(copy) for copy in self.copies],
             "changes": [change.document() for change in self.changes],
         }

@@ -19,6 +19,7 @@ from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import MAX_CHOICES, Text, abbreviate_names
+from inventories.access_export import CONFIG as SSH_CONFIG
 from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
@@ -92,10 +93,20 @@ class RestoreService:
     def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         """Return the ssh command line that runs a program as root over a dedicated connection."""
         target, address = self.inventory.ssh_targets[host], self.fleet.get_host(host).address
-        first, *rest = ssh_command(
-            address, target, shlex.join(argv if target.user == "root" else ("sudo", "-n", *argv))
-        )
+        first, *rest = ssh_command(address, target, shlex.join(self._add_sudo(host, argv)))
         return [first, "-C", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3", *rest]
+
+    def format_login_command(self, host: str, *argv: str) -> str:
+        """Return the command with which an operator runs an interactive program as root, in the recovery directory.
+
+        It cannot use this process's keys, because they are removed when the process exits.
+        """
+        words = self._add_sudo(host, argv)
+        # The local shell and the host's shell each remove one level of quotes.
+        return shlex.join(["ssh", "-F", str(SSH_CONFIG), "-t", host, *map(shlex.quote, words)])
+
+    def _add_sudo(self, host: str, argv: Sequence[str]) -> Sequence[str]:
+        return argv if self.inventory.ssh_targets[host].user == "root" else ("sudo", "-n", *argv)
 
     def build_tool_command(self, host: str, tool: str, *argv: str) -> list[str]:
         return self.build_ssh_command(host, *_build_tool_argv(tool, *argv))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -43,3 +44,9 @@ def restore_with_approval(run: RunCommand, topology: Path, scratch: Path, *selec
     print(f"restored in {ended.seconds:.0f} s: {ended.document['files']}")
     assert {change["state"] for change in ended.document["changes"]} == {"done"}
     return dict(ended.document)
+
+
+def query_kept_instance(report: dict[str, Any], recovery_directory: Path, statements: str) -> str:
+    """Run SQL through the command that `restore --keep` printed, after that restore has exited."""
+    argv = ["sh", "-c", report["scratch"]]
+    return subprocess.check_output(argv, cwd=recovery_directory, input=statements, text=True, timeout=60)

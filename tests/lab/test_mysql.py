@@ -36,7 +36,7 @@ from tests.lab.mysql_city import (
     run_sysbench,
     wait_for_group,
 )
-from tests.lab.ransomware import restore_with_approval
+from tests.lab.ransomware import query_kept_instance, restore_with_approval
 from tests.soak.mysql_city import MysqlCity
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
@@ -270,6 +270,11 @@ def test_one_table_is_restored_with_its_trigger_and_exact_numbers(city: Applicat
     )
     selection = ("--service", SERVICE, "--at", datetime.now(UTC).isoformat(), "--table")
     query(city, ARCHIVE, "UPDATE fees SET amount = 1234568", "INSERT INTO cases VALUES (1, NULL)")
+
+    kept = city.run("restore", *selection, "fees", "--keep", "--json").document
+    city.run("inventory", "--output", city.scratch / "by-hand")
+    select = f"SELECT amount + 0e0 FROM {kept['changes'][0]['database']}.fees"
+    assert "1234567" in query_kept_instance(kept, city.scratch / "by-hand", select)
 
     restore_with_approval(city.run, city.path, city.scratch, *selection, "fees")
     refused = city.run("restore", *selection, "cases", "--put-back", "--yes", "--json", expect=4)

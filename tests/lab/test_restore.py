@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.lab.ransomware import query_kept_instance
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.single_site import LAB
@@ -79,7 +80,11 @@ def test_overwriting_live_rows_needs_a_second_person(
     """The operator's own approval is rejected, and another person's can be used only once."""
     at = sql(demo_city, primary, "SELECT now()", "DELETE FROM deeds WHERE id > 10")
     words = ("restore", demo_city.path, "--at", at, *scope, "--put-back", "--yes", "--json")
-    plan = demo_city.govcloud.run(*words, "--keep", expect=4).document["plan_sha256"]
+    refused = demo_city.govcloud.run(*words, "--keep", expect=4).document
+    plan, folder = refused["plan_sha256"], tmp_path / "by-hand"
+    demo_city.govcloud.run("inventory", demo_city.path, "--output", folder)
+    statements = f"\\c permits\n{COUNT}"
+    assert "100000" in query_kept_instance(refused, folder, statements)
     for who, key in create_approvers(tmp_path, demo_city.path, ("wang.fang", "li.na")).items():
         demo_city.govcloud.run(
             "drill", "approve", demo_city.path, "--plan", plan, "--as", who, "--key", key, "--to", f"{key}.ok"
