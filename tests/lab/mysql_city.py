@@ -69,11 +69,14 @@ def read_members(city: ApplicationCity) -> dict[str, dict[str, Any]]:
 
 
 def wait_for_group(city: ApplicationCity, seconds: float = 240) -> str:
-    """Wait until all three members are online, and return the primary's site."""
+    """Wait until each member sees all three online, and return the primary's site.
+
+    A member's own state is not enough: one that was frozen reports itself online for seconds after its expulsion.
+    """
 
     def find_primary() -> str:
         members = read_members(city)
-        is_whole = [one["state"] for one in members.values()] == ["ONLINE"] * 3
+        is_whole = [list(one["members"].values()) for one in members.values()] == [["ONLINE"] * 3] * 3
         return next((site for site, one in members.items() if is_whole and one["is_serving"]), "")
 
     site = wait_until(find_primary, seconds, 1.0)
