@@ -46,15 +46,6 @@ def _wait_for(settings: Settings, find_obstacle: Callable[[dict[str, MemberStatu
     return statuses
 
 
-def _describe_absent(statuses: dict[str, MemberStatus], names: list[str]) -> str:
-    for name in names:
-        if name not in statuses:
-            return f"the agent of {name} does not answer"
-        if statuses[name].state != group.ONLINE:
-            return f"{name} is not in the group: {statuses[name].activity or statuses[name].state}"
-    return "" if any(one.is_serving for one in statuses.values()) else "no member serves clients"
-
-
 def _describe_handover_obstacle(statuses: dict[str, MemberStatus], successor: str) -> str:
     if (one := group.find_handover_obstacle(statuses, successor)) is None:
         return ""
@@ -68,7 +59,7 @@ def show_status(settings: Settings) -> dict[str, Any]:
 
 def apply_accounts(settings: Settings) -> bool:
     """Wait until this member is in a group that serves. The primary then applies the time zones and accounts."""
-    if not _wait_for(settings, lambda found: _describe_absent(found, [settings.name]))[settings.name].is_serving:
+    if not _wait_for(settings, lambda found: group.describe_absent(found, [settings.name]))[settings.name].is_serving:
         return False
     with Server() as server:
         return load_time_zones(server) | accounts.apply_accounts(server, settings)
@@ -78,7 +69,7 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
     """Restart the server if its settings have changed, while the other two members serve."""
     if not install.needs_restart():
         return False
-    own = _wait_for(settings, lambda found: _describe_absent(found, list(settings.members)))[settings.name]
+    own = _wait_for(settings, lambda found: group.describe_absent(found, list(settings.members)))[settings.name]
     if own.is_primary:
         if not may_be_primary:
             return False
@@ -88,7 +79,7 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
             member.hand_over(server, settings.members[successor])
     systemctl("restart", UNIT)
     time.sleep(1)  # until the agent has seen the restarted server
-    _wait_for(settings, lambda found: _describe_absent(found, list(settings.members)))
+    _wait_for(settings, lambda found: group.describe_absent(found, list(settings.members)))
     return True
 
 

@@ -178,6 +178,22 @@ def list_current_permits(own: MemberStatus) -> list[str]:
     return [one for one in own.permits if one != ALONE or len(own.list_members(ONLINE)) < 2]
 
 
+def describe_absent(members: Peers, names: list[str]) -> str:
+    """Return why one of the named members is not in a group that serves, or "".
+
+    The primary must agree, because a member that was frozen reports itself online for seconds after its expulsion.
+    """
+    serving = [one for one in members.values() if one.is_serving]
+    for name in names:
+        if name not in members:
+            return f"the agent of {name} does not answer"
+        if members[name].state != ONLINE:
+            return f"{name} is not in the group: {members[name].activity or members[name].state}"
+        if any(primary.members.get(name) != ONLINE for primary in serving):
+            return f"the primary does not list {name} as online"
+    return "" if serving else "no member serves clients"
+
+
 def find_handover_obstacle(members: Peers, successor: str) -> MemberStatus | None:
     """Return the primary if it has a locked table, or the successor if it lags. A switchover would wait for either."""
     for one in members.values():

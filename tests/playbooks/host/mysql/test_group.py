@@ -12,6 +12,7 @@ from playbooks.host.mysql.group import (
     Action,
     MemberStatus,
     decide,
+    describe_absent,
     find_handover_obstacle,
     is_confirmed,
     is_contradicted,
@@ -230,3 +231,13 @@ def test_a_handover_waits_only_for_the_primary_and_its_successor(name, fields, b
     members = {one: build_online(one, is_serving=one == "north", **fields if one == name else {}) for one in NAMES}
 
     assert find_handover_obstacle(members, "south") == (members[name] if blocks else None)
+
+
+@pytest.mark.parametrize(("view", "is_absent"), [(NAMES, False), (["south", "away"], True)])
+def test_a_member_is_absent_if_only_it_believes_that_it_is_online(view, is_absent) -> None:
+    """A rolling restart that counted it would stop one of the last two members."""
+    members = {name: build_online(name, "south", view, is_serving=name == "south") for name in ("south", "away")}
+    members["north"] = build_online("north", "south")
+
+    assert bool(describe_absent(members, NAMES)) is is_absent
+    assert not describe_absent(members, ["away"])
