@@ -31,6 +31,8 @@ def web(etcd_program: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
     """Start an etcd member with a quota of 1 MiB and return a client for it."""
     monkeypatch.setattr(etcd, "PORT", free_port())
     argv = [etcd_program, *build_member_command(tmp_path, etcd.PORT, free_port()), f"--quota-backend-bytes={QUOTA}"]
+    # etcd measures its size at each commit. A batch of 100 ms can take it from below the warning to above the quota.
+    argv.append("--backend-batch-limit=1")
     with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         client, until = ProbeClient(KEYS, 5), time.monotonic() + 20
         try:
