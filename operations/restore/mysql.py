@@ -23,11 +23,12 @@ from operations.restore.progress import describe_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
+from playbooks.host.mysql.settings import PROGRAM, WORK
 from topology.derived.applications import list_needs_of_service
 
 SHARES_SCRATCH = True
 DUMP_FINDINGS = FINDINGS
-SCRATCH_CLIENT = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/var/lib/mysql/work/scratch/mysql.sock")
+SCRATCH_CLIENT = (f"{PROGRAM}/bin/mysql", "--no-defaults", f"--socket={WORK}/scratch/mysql.sock")
 PHASES = {
     "download": Text("downloading the backup", "正在下载备份"),
     "replay": Text("replaying binary logs", "正在重放二进制日志"),
