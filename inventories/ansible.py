@@ -36,6 +36,10 @@ class SshTarget:
     Configured hosts accept this key. A newly created server accepts only `key` until it is configured.
     """
 
+    def add_sudo(self, *argv: str) -> tuple[str, ...]:
+        """Return the arguments with which this login runs a program as root."""
+        return argv if self.user == "root" else ("sudo", "-n", *argv)
+
 
 def render_script_inventory(inventory: Inventory, targets: Mapping[str, SshTarget]) -> dict[str, Any]:
     """Return the output of an inventory script's `--list`: the groups, and all host variables under `_meta`."""

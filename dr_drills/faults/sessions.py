@@ -64,8 +64,8 @@ class SshAgentSessions:
 
 def build_agent_command(address: str, target: SshTarget) -> Sequence[str]:
     """Return the ssh command that starts the fault agent as root. sudo clears $SSH_CONNECTION, so it is an argument."""
-    root = "" if target.user == "root" else "sudo -n "
-    line = f'{root}python3 -I -S -c {quote(read_agent_source())} serve "$SSH_CONNECTION"'
+    python = " ".join(target.add_sudo("python3"))
+    line = f'{python} -I -S -c {quote(read_agent_source())} serve "$SSH_CONNECTION"'
     first, *rest = ssh_command(address, target, line)
     return (first, *KEEPALIVE_OPTIONS, *rest)
 

@@ -31,7 +31,7 @@ def create_host_runner(inventory: LoadedInventory) -> RunOnHost:
 
     def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
         target = inventory.ssh_targets[host]
-        line = shlex.join(argv if target.user == "root" else ("sudo", "-n", *argv))
+        line = shlex.join(target.add_sudo(*argv))
         return run_with_limits(ssh_command(inventory.registry.by_name[host].address, target, line), stdin, seconds)
 
     return run_on_host

@@ -44,7 +44,7 @@ class IsolatedHosts:
 
 
 def build_root_command(address: str, target: SshTarget, argv: Sequence[str]) -> list[str]:
-    first, *rest = ssh_command(address, target, shlex.join(argv if target.user == "root" else ("sudo", "-n", *argv)))
+    first, *rest = ssh_command(address, target, shlex.join(target.add_sudo(*argv)))
     return [first, *KEEPALIVE_OPTIONS, *rest]
 
 

@@ -93,7 +93,7 @@ class RestoreService:
     def build_ssh_command(self, host: str, *argv: str) -> list[str]:
         """Return the ssh command line that runs a program as root over a dedicated connection."""
         target, address = self.inventory.ssh_targets[host], self.fleet.get_host(host).address
-        first, *rest = ssh_command(address, target, shlex.join(self._add_sudo(host, argv)))
+        first, *rest = ssh_command(address, target, shlex.join(target.add_sudo(*argv)))
         return [first, "-C", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3", *rest]
 
     def format_login_command(self, host: str, *argv: str) -> str:
@@ -101,12 +101,9 @@ class RestoreService:
 
         It cannot use this process's keys, because they are removed when the process exits.
         """
-        words = self._add_sudo(host, argv)
+        words = self.inventory.ssh_targets[host].add_sudo(*argv)
         # The local shell and the host's shell each remove one level of quotes.
         return shlex.join(["ssh", "-F", str(SSH_CONFIG), "-t", host, *map(shlex.quote, words)])
-
-    def _add_sudo(self, host: str, argv: Sequence[str]) -> Sequence[str]:
-        return argv if self.inventory.ssh_targets[host].user == "root" else ("sudo", "-n", *argv)
 
     def build_tool_command(self, host: str, tool: str, *argv: str) -> list[str]:
         return self.build_ssh_command(host, *_build_tool_argv(tool, *argv))

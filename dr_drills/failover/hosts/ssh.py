@@ -220,8 +220,8 @@ class SshCommandRunner:
 
 def build_ssh_command(address: str, target: SshTarget) -> Sequence[str]:
     """Return the ssh command that starts the command server (remote.py) as root on a host."""
-    root = "" if target.user == "root" else "sudo -n "
-    first, *rest = ssh_command(address, target, f"{root}python3 -I -S -c {quote(read_server_script())}")
+    python = " ".join(target.add_sudo("python3"))
+    first, *rest = ssh_command(address, target, f"{python} -I -S -c {quote(read_server_script())}")
     return (first, *KEEPALIVE_OPTIONS, *rest)
 
 
