@@ -89,6 +89,14 @@ def leak_locks_repeatedly(connect: Connect) -> AbstractContextManager[None]:
     return repeat_in_threads(leak, 1, 2000)
 
 
+@contextmanager
+def fill_memory(connect: Connect, megabytes: int = MEMORY_MB) -> Iterator[None]:
+    """Sort in three sessions, because a single one could fail at the limit per process before the watch sees it."""
+    sort = partial(keep_session, build_sort(megabytes // 3, "100GB"), connect)
+    with sort(), sort(), sort():
+        yield
+
+
 def spill_repeatedly(connect: Connect) -> AbstractContextManager[None]:
     def spill() -> None:
         with closing(connect()) as session:
@@ -111,7 +119,7 @@ ACCIDENTS: dict[str, Callable[[Connect], AbstractContextManager[None]]] = {
     "table-locks": partial(keep_session, LEAK_TABLE_LOCKS),
     "idle-transaction": partial(keep_session, "BEGIN; SELECT pg_current_xact_id()"),
     "long-transaction": partial(keep_session, f"SELECT pg_current_xact_id(), pg_sleep({MAX_SECONDS})"),
-    "memory": partial(keep_session, build_sort(MEMORY_MB, "100GB")),
+    "memory": fill_memory,
     "temporary-files": spill_repeatedly,
     "wal": partial(keep_session, build_import(400)),
     "connections": storm_connections,

@@ -32,6 +32,8 @@ from playbooks.host.files import replace_text
 OPTIONS = "-c statement_timeout=5s -c lock_timeout=200ms -c jit=off -c application_name=govcloud-tenant-watch"
 POOLER_CONNINFO = "user=pgbouncer dbname=pgbouncer host=/var/run/postgresql port=6432 connect_timeout=5"
 CHECK_SECONDS, FAST_CHECK_SECONDS = 1.0, 0.1
+LOCK_CHECK_SECONDS = 0.01
+"""A client that reconnects can fill the lock table again in milliseconds, and it stays full until the next check."""
 WINDOW_SECONDS = 10
 """The period over which rates are measured, and for which checks stay fast after a session was ended."""
 SHOWN_SECONDS = {"reported": 30, "ended": 3600}
@@ -81,7 +83,7 @@ class ServerWatch:
         self._logins = usage.PendingLogins(self._postmaster)
         self._wal = deque[usage.WalPosition](maxlen=WINDOW_SECONDS)
         self._earlier_tenants = deque[Mapping[int, usage.Tenant]](maxlen=WINDOW_SECONDS)
-        self._rates_at = self._wal_blamed_at = self._fast_until = -math.inf
+        self._rates_at = self._wal_blamed_at = self._fast_until = self._locks_freed_at = -math.inf
         self.tenants = usage.read_tenants(connection)
         # New backends inherit this. One that outruns the checks gets an SQL error, whereas the kernel's OOM killer
         # would make PostgreSQL end every session.
@@ -103,6 +105,10 @@ class ServerWatch:
                 self._end_backend(pid)
             if pids or overuse.resource == "memory":  # A client that reconnects usually repeats its mistake.
                 self._fast_until = time.monotonic() + WINDOW_SECONDS
+            if pids and overuse.resource == "locks":
+                self._locks_freed_at = time.monotonic()
+        if time.monotonic() - self._locks_freed_at < CHECK_SECONDS:
+            return LOCK_CHECK_SECONDS
         return FAST_CHECK_SECONDS if time.monotonic() < self._fast_until else CHECK_SECONDS
 
     def _end_backend(self, pid: int) -> None:

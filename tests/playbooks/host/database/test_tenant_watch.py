@@ -126,11 +126,10 @@ def test_large_migration_bulk_load_and_dump_are_left_alone(watched: SharedCluste
 
 def test_memory_is_bounded_for_one_session_and_for_several(watched: SharedCluster) -> None:
     """The victim's session survives, so the server did not crash."""
-    sort = partial(accidents.keep_session, accidents.build_sort(130, "100GB"), partial(watched.log_in, OFFENDER))
     with watched.log_in(VICTIM) as victim:
         with pytest.raises(psycopg.errors.OutOfMemory):
             watched.query(OFFENDER, "SELECT length(repeat('x', 300 << 20))")
-        with sort(), sort(), sort():
+        with accidents.fill_memory(partial(watched.log_in, OFFENDER), 390):
             expect_overuse(watched, "memory", "ended", 60)
         victim.execute("INSERT INTO records VALUES (1)")
 
