@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 from collections.abc import Iterator
+from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ from govcloud.polling import wait_until
 from health.kinds.monitoring import query_prometheus
 from tests.lab.serve.deployed_city import DEPLOY_SECONDS, THIRD_PARTY_APPLICATION, DeployedCity
 from tests.lab.single_site import LAB
-from tests.lab.timer_controller import ACCOUNT, HOST_NAME, UID, TimerController, boot_controller
+from tests.lab.timer_controller import ACCOUNT, HOME, HOST_NAME, UID, TimerController, boot_controller
 from topology.kinds.monitoring import ALERTMANAGER
 from topology.model.rehearsals import DRILL_KINDS
 
@@ -75,6 +76,15 @@ def fire_site_loss(city: DeployedCity, controller: TimerController, *, is_permit
     assert wait_until(lambda: controller.read_property(unit, "ExecMainPID") != "0", 30, 0.2), "the timer did not fire"
     controller.run("systemctl", "stop", f"{unit}.timer")
     return name, unit
+
+
+def prolong_site_loss(controller: TimerController) -> None:
+    """Give the drills' units a longer hold time. The fault would end after about 35 s, and HostDown can need 50 s."""
+    original = files("dr_drills.drills.scenarios") / f"{SITE_LOSS['scenario']}.yaml"
+    scenario = yaml.safe_load(original.read_text(encoding="utf-8")) | {"hold": "2m"}
+    (controller.files / "hold.yaml").write_text(yaml.safe_dump(scenario))
+    (controller.files / "hold.conf").write_text(f"[Service]\nBindReadOnlyPaths={HOME}/hold.yaml:{original}\n")
+    controller.run("install", "-Dm644", f"{HOME}/hold.conf", "/run/systemd/system/govcloud-drill-.service.d/hold.conf")
 
 
 def has_ended(controller: TimerController, unit: str) -> bool:
@@ -138,8 +148,8 @@ def test_unit_that_is_stopped_heals_its_fault(small_city: DeployedCity, controll
 @pytest.mark.last
 def test_alerts_of_a_drill_name_its_run(city: DeployedCity, controller: TimerController) -> None:
     """The drill is then stopped. The alert about that is not part of the drill, and neither is the heartbeat."""
-    # With the primary at the lost site, the fault lasts long enough for an alert to fire.
     city.govcloud.run("switchover", city.path, "--to", "north", "--yes", expect=None, limit=DEPLOY_SECONDS)
+    prolong_site_loss(controller)
     name, unit = fire_site_loss(city, controller, is_permitted=True)
     host_down = wait_for_alert(city, alertname="HostDown", site="north")
     heartbeat = wait_for_alert(city, alertname="Heartbeat")
