@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import secrets
 from collections.abc import Iterator
-from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +12,7 @@ import pytest
 import yaml
 
 from dr_drills.drills.alert_mark import LIFETIME_S
+from dr_drills.drills.scenarios.catalogue import find_scenario_file
 from dr_drills.drills.scheduled_runs import read_scheduled_runs
 from govcloud.home import StateDirectory
 from govcloud.polling import wait_until
@@ -80,7 +80,7 @@ def fire_site_loss(city: DeployedCity, controller: TimerController, *, is_permit
 
 def prolong_site_loss(controller: TimerController) -> None:
     """Give the drills' units a longer hold time. The fault would end after about 35 s, and HostDown can need 50 s."""
-    original = files("dr_drills.drills.scenarios") / f"{SITE_LOSS['scenario']}.yaml"
+    original = find_scenario_file(SITE_LOSS["scenario"])
     scenario = yaml.safe_load(original.read_text(encoding="utf-8")) | {"hold": "2m"}
     (controller.files / "hold.yaml").write_text(yaml.safe_dump(scenario))
     (controller.files / "hold.conf").write_text(f"[Service]\nBindReadOnlyPaths={HOME}/hold.yaml:{original}\n")
