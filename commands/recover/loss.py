@@ -46,7 +46,17 @@ def describe_loss(assessment: RecoveryAssessment) -> list[Text]:
             f"possible data loss: writes after {newest}, the time of the last transaction at {site}",
             f"可能丢失：{newest} 之后写入的数据；该时刻是 {site} 最后一个事务的时间",
         )
-    return [span, *(line for name in resolved.services for line in describe_cost(name, assessment.states[name], site))]
+    costs = (line for name in resolved.services for line in describe_cost(name, assessment.states[name], site))
+    return [span, *costs, *(_describe_etcd_sharer(name, site) for name in assessment.etcd_sharers)]
+
+
+def _describe_etcd_sharer(service: str, site: str) -> Text:
+    return Text(
+        f"{service} uses the same etcd, so its servers at the lost sites are stopped too, and its standby at {site} "
+        f"can be promoted. It may lose the writes that had not reached {site}; the amount is unknown",
+        f"{service} 使用同一 etcd，因此它在失效中心的服务器也会被停止，它在 {site} 的备库可能被提升。"
+        f"它可能丢失 {site} 尚未收到的数据；数量未知",
+    )
 
 
 def describe_estimates(assessment: RecoveryAssessment) -> Iterator[Text]:

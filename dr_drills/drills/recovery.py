@@ -19,6 +19,7 @@ from dr_drills.evidence.approvals.operator_identity import get_operator_names
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
 from dr_drills.failover.observe.loss import DataLossEstimate
+from dr_drills.failover.observe.services import list_etcd_sharers
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
 from topology.planning.candidates import LOSSY_PLANS
@@ -36,6 +37,7 @@ class RecoveryAssessment:
 
     `planned` covers all services that need the same plan as the worst affected one. `loss` estimates the data that it
     loses, and `approvers` lists who may approve it as the second person. `states` has the observed copies of the data.
+    `etcd_sharers` are the other services whose standbys the plan promotes by forcing their etcd.
     """
 
     diagnoses: Mapping[str, ServiceDiagnosis]
@@ -43,6 +45,7 @@ class RecoveryAssessment:
     loss: DataLossEstimate | None = None
     approvers: tuple[str, ...] = ()
     states: Mapping[str, ClusterState] = field(default_factory=dict)
+    etcd_sharers: tuple[str, ...] = ()
 
     @property
     def dr_ahead(self) -> dict[str, Tristate]:
@@ -96,9 +99,12 @@ def plan_recovery(
         name for name, diagnosis in plans.items() if (diagnosis.kind, diagnosis.case) == (first.kind, first.case)
     )
     planned = _plan_request(connection, states, same, PlanRequest(first.kind, first.case))
-    loss = _estimate_data_loss(connection, same, first.case.to) if first.kind in LOSSY_PLANS else None
     approvers = _list_approvers(connection) if planned.needs_second_person else ()
-    return RecoveryAssessment(diagnoses, planned, loss, approvers, states)
+    if first.kind not in LOSSY_PLANS:
+        return RecoveryAssessment(diagnoses, planned, None, approvers, states)
+    loss = _estimate_data_loss(connection, same, first.case.to)
+    sharers = {one.name for name in same for one in list_etcd_sharers(connection.fleet, name, first.case)}
+    return RecoveryAssessment(diagnoses, planned, loss, approvers, states, tuple(sorted(sharers)))
 
 
 def plan_switchover(

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from commands.plan_text import read_stated_loss
+from dr_drills.evidence.approvals.plan_file import read_plan_file
 from health.probes.patroni import read_patroni
 from tests.lab.serve.background_clients import BackgroundClients
 from tests.lab.single_site import LAB
@@ -23,6 +25,8 @@ def test_database_without_dr_standby_keeps_one_primary(tmp_path: Path) -> None:
         led_from(duty, "north")
         with BackgroundClients(city, "takeover") as clients:
             town.lab("power off --site north --site away")
+            plan = read_plan_file(Path(duty.wait_for_recovery_plan()["plan_file"]))
+            assert any("tax" in line.en for line in read_stated_loss(plan.content))
             duty.recover(1, "north", "away")
             town.lab("power on --site north --site away")
             town.lab("up")

@@ -12,7 +12,7 @@ from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner, Powe
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
-from dr_drills.failover.observe.services import PatroniCluster, find_databases
+from dr_drills.failover.observe.services import PatroniCluster, list_etcd_sharers
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import NOTHING, Text
@@ -82,15 +82,8 @@ class HostAccess(Protocol):
 
 
 def _list_affected_hosts(tools: ActionTools, context: PlanContext, site: str) -> list[Host]:
-    """Return the servers at a site that a plan stops or starts.
-
-    A takeover forces etcd for all of its clients. A database without a DR standby has no such plan of its own, but its
-    standby is promoted all the same, so its servers are stopped and started with this database's.
-    """
-    databases, members = [tools.database], set(tools.database.city.etcd_addresses)
-    if tools.database.dr_site in context.lost and context.to not in context.lost:
-        others = find_databases(tools.fleet).values()
-        databases += [one for one in others if one.dr is None and members.intersection(one.city.etcd_addresses)]
+    """Return the servers at a site that a plan stops or starts."""
+    databases = [tools.database, *list_etcd_sharers(tools.fleet, tools.database.name, context)]
     return [host for database in databases for host in database.list_hosts_at(site)]
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
 from topology.planning.cluster_state import NO_SITE
+from topology.planning.steps import PlanContext
 
 
 @dataclass(frozen=True)
@@ -70,6 +71,20 @@ def find_databases(fleet: Fleet) -> dict[str, DatabaseTopology]:
             service = cluster.servers[0].service
             databases[service] = DatabaseTopology(service, cluster, _find_standby_cluster(clusters, service))
     return databases
+
+
+def list_etcd_sharers(fleet: Fleet, service: str, context: PlanContext) -> list[DatabaseTopology]:
+    """Return the other databases that take part if the service's plan is a takeover or a take-back.
+
+    A takeover forces etcd for all of its clients. A database without a DR standby has no such plan of its own, but its
+    standby is promoted all the same.
+    """
+    databases = find_databases(fleet)
+    own = databases.get(service)
+    if own is None or own.dr_site not in context.lost or context.to in context.lost:
+        return []
+    members = set(own.city.etcd_addresses)
+    return [one for one in databases.values() if one.dr is None and members.intersection(one.city.etcd_addresses)]
 
 
 def _find_standby_cluster(clusters: dict[str, PatroniCluster], service: str) -> PatroniCluster | None:

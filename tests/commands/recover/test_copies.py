@@ -10,12 +10,14 @@ import pytest
 from commands.recover.copies import build_copy_documents, describe_cost, list_copies
 from commands.recover.output import describe_rebuilds
 from dr_drills.drills.recovery import RecoveryAssessment, plan_recovery
+from inventories.fleet import Fleet
 from tests.commands.recover.test_run import SERVICE, build_plan
 from tests.dr_drills.failover.observe.copy_space import DR, FIRST, SECOND, SITES, Case, Mysql, Postgresql
 from topology.planning.cluster_state import Tristate
 from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
+CONNECTION = SimpleNamespace(fleet=Fleet(()))
 engines = pytest.mark.parametrize("engine", [Postgresql(), Mysql()], ids=["postgresql", "mysql"])
 
 
@@ -66,7 +68,7 @@ def test_databases_whose_newest_copies_are_at_different_sites_get_a_plan_each(mo
     monkeypatch.setattr("dr_drills.drills.recovery._estimate_data_loss", lambda *_: None)
     states = {"records": observe(Postgresql(), "stale", "newest"), "content": observe(Mysql(), "newest", "stale")}
 
-    found = plan_recovery(None, states, "", lambda _, kind: kind is not PlanKind.RESTART)
+    found = plan_recovery(CONNECTION, states, "", lambda _, kind: kind is not PlanKind.RESTART)
 
     assert {name: one.plan.case.to for name, one in found.diagnoses.items()} == {"records": DR, "content": SECOND}
     assert (found.planned.names, found.planned.to) == (("records",), DR)
@@ -80,7 +82,9 @@ def test_dr_ahead_compares_the_dr_replica_with_the_chosen_copy(monkeypatch, to, 
     monkeypatch.setattr("dr_drills.drills.recovery._list_approvers", lambda _: ())
     states = {SERVICE: observe(Postgresql(), "stale", "newest")}
 
-    assert plan_recovery(None, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {SERVICE: expected}
+    assert plan_recovery(CONNECTION, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {
+        SERVICE: expected
+    }
 
 
 @engines

@@ -14,11 +14,13 @@ from typing import Any, cast
 
 import pytest
 
+from commands.plan_text import read_stated_loss
 from commands.recover import run as recover
 from commands.recover.run import RecoverOptions
 from dr_drills.drills import handover, recovery
 from dr_drills.drills.forecast import predict_steps
 from dr_drills.drills.planning import DrillOptions, PlannedDrill
+from dr_drills.evidence.approvals.plan_file import read_plan_file
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.repair import observe
@@ -27,8 +29,11 @@ from govcloud.console import Console
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.home import get_state_directory
 from health.verdicts import CheckResult, Verdict
+from inventories.derive import derive_inventory
+from inventories.fleet import Fleet
 from tests.dr_drills.drills.simulated_cloud import build_scenario
 from tests.dr_drills.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host
+from tests.inventories import clouds
 from tests.topology.planning.sites import SITES
 from tests.topology.planning.test_recovery import STATES
 from topology.planning.cluster_state import ClusterState, Tristate, to_tristate
@@ -49,6 +54,7 @@ class FakeInspector:
         self.warnings: tuple[CheckResult, ...] = ()
         self.served: Tristate | None = None
         self.opened = SimpleNamespace(state_directory=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
+        self.opened.fleet = Fleet(())
         self.hosts = self.nova = self
         self.drills: list[str] = []
         monkeypatch.setattr(handover, "list_running_drills", lambda _: self.drills)
@@ -199,6 +205,23 @@ def test_city_loss_shows_recovery_plan_and_data_at_risk(cloud: Cloud) -> None:
     assert "10.0 rows/s" in output
     assert "second person: li.na" in output
     assert "--vouched a.off --vouched b.off" in output
+
+
+@pytest.mark.parametrize(("situation", "is_named"), [("majority-lost", True), ("city-lost", False)])
+def test_approver_sees_the_other_database_that_a_takeover_promotes(
+    cloud: Cloud, situation: str, *, is_named: bool
+) -> None:
+    """A failover to the DR site forces no etcd, so it leaves that database alone."""
+    registry = clouds.hosts(tax=clouds.service("postgresql", far=0), permits=None)
+    hosts = Fleet.from_variables(derive_inventory(registry).variables).hosts
+    sites = dict(zip(("east", "west", "far"), SITES, strict=True))
+    city = cloud(situation)
+    city.opened.fleet = Fleet(tuple(replace(host, site=sites[host.site]) for host in hosts))
+
+    plan_file = json.loads(city.recover(plan_only=True, as_json=True)[1])["way_out"]["plan_file"]
+
+    signed = read_stated_loss(read_plan_file(Path(plan_file)).content)
+    assert any("tax" in line.en and "tax" in line.zh for line in signed) is is_named
 
 
 def test_city_waiting_for_dr_site_shows_how_to_continue(cloud: Cloud) -> None:
