@@ -102,7 +102,7 @@ def test_disk_that_fills_over_weeks_alerts_early(tmp_path: Path) -> None:
 @pytest.mark.slow
 @needs_promtool
 def test_each_query_of_the_dashboard_is_valid_promql(tmp_path: Path) -> None:
-    """test_many.py checks on a real cloud that they return data."""
+    """tests/lab/test_monitoring.py checks on a real cloud that they return data."""
     panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
     rules = [{"record": f"panel_{one['id']}", "expr": target["expr"]} for one in panels for target in one["targets"]]
     path = tmp_path / "rules.yml"
