@@ -36,7 +36,8 @@ class Outage:
     clock. `longest_gap_s` is the longest duration without an acknowledgement.
 
     `spans` are all intervals that may have been without service, and `observed` those in which attempts failed or hung.
-    In the others the client made no attempt, so they raise only `high_s`.
+    In the others the client made no attempt, so they raise only `high_s`. Each lasts until the service has stayed up
+    for `hold_s`, so that single successes do not divide a long outage into short ones.
     """
 
     seconds: float | None
@@ -73,8 +74,8 @@ def compute_client_outage(
     seen_s = max((attempt.ended_s for attempt in after), default=fault_s)
     normal_latency_s = _estimate_normal_latency(ordered, fault_s)
     return _build_outage(
-        spans=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, max_pause_s, pause_s=max_pause_s)),
-        observed=merge_spans(_find_interruptions(after, fault_s, normal_latency_s, max_pause_s, pause_s=math.inf)),
+        spans=_find_interruptions(after, fault_s, normal_latency_s, max_pause_s, pause_s=max_pause_s),
+        observed=_find_interruptions(after, fault_s, normal_latency_s, max_pause_s, pause_s=math.inf),
         fault_s=fault_s,
         hold_s=hold_s,
         seen_s=seen_s,
@@ -92,8 +93,8 @@ def combine_outages(outages: Sequence[Outage]) -> Outage:
     if len({one.fault_s for one in outages}) != 1:
         raise ValueError("expected at least one outage, all after the same fault")
     return _build_outage(
-        spans=merge_spans(span for one in outages for span in one.spans),
-        observed=merge_spans(span for one in outages for span in one.observed),
+        spans=(span for one in outages for span in one.spans),
+        observed=(span for one in outages for span in one.observed),
         fault_s=outages[0].fault_s,
         hold_s=max(one.hold_s for one in outages),
         seen_s=min(one.seen_s for one in outages),
@@ -108,7 +109,7 @@ def restrict_to_overall_outage(one: Outage, overall: Outage) -> Outage:
     if overall.back_s is None:
         return one
     narrowed = _build_outage(
-        spans=tuple(span for span in one.spans if span.began_s <= overall.back_s),
+        spans=(span for span in one.spans if span.began_s <= overall.back_s),
         observed=one.observed,
         fault_s=one.fault_s,
         hold_s=one.hold_s,
@@ -120,11 +121,12 @@ def restrict_to_overall_outage(one: Outage, overall: Outage) -> Outage:
     return replace(narrowed, spans=one.spans)
 
 
-def merge_spans(spans: Iterable[OutageSpan]) -> tuple[OutageSpan, ...]:
-    """Sort the intervals without service by start time, and merge those that overlap or touch."""
+def merge_spans(spans: Iterable[OutageSpan], hold_s: float = 0.0) -> tuple[OutageSpan, ...]:
+    """Sort the intervals without service, and merge those that touch or are less than `hold_s` apart."""
     found: list[OutageSpan] = []
     for span in sorted(spans, key=lambda span: span.began_s):
-        if found and span.began_s <= _get_span_end(found[-1]):
+        served_s = span.began_s - _get_span_end(found[-1]) if found else math.inf
+        if served_s <= 0 or served_s < hold_s:
             last = found.pop()
             back_s = None if None in {last.back_s, span.back_s} else max(_get_span_end(last), _get_span_end(span))
             found.append(OutageSpan(last.began_s, back_s, max(last.low_s, span.low_s)))
@@ -134,8 +136,8 @@ def merge_spans(spans: Iterable[OutageSpan]) -> tuple[OutageSpan, ...]:
 
 
 def _build_outage(
-    spans: tuple[OutageSpan, ...],
-    observed: tuple[OutageSpan, ...],
+    spans: Iterable[OutageSpan],
+    observed: Iterable[OutageSpan],
     fault_s: float,
     hold_s: float,
     seen_s: float,
@@ -143,9 +145,10 @@ def _build_outage(
     failed: int,
     longest_gap_s: float,
 ) -> Outage:
-    last = _find_recovery_span(spans, hold_s) or OutageSpan(fault_s, fault_s, fault_s)
-    certain = _find_recovery_span(tuple(span for span in observed if span.began_s <= _get_span_end(last)), hold_s)
-    back_s, low_s = last.back_s, certain.low_s - fault_s if certain else 0.0
+    spans, observed = merge_spans(spans, hold_s), merge_spans(observed, hold_s)
+    first = spans[0] if spans else OutageSpan(fault_s, fault_s, fault_s)
+    certain = next((span for span in observed if span.began_s <= _get_span_end(first)), None)
+    back_s, low_s = first.back_s, certain.low_s - fault_s if certain else 0.0
     seconds = None if back_s is None else back_s - fault_s
     high_s = seconds if spans else longest_gap_s
     return Outage(
@@ -165,17 +168,6 @@ def _build_outage(
         spans=spans,
         observed=observed,
     )
-
-
-def _find_recovery_span(spans: tuple[OutageSpan, ...], hold_s: float) -> OutageSpan | None:
-    """Return the interruption that ends the outage: the first that is followed by `hold_s` seconds of service.
-
-    If there is no such interruption, return the last; if there are no interruptions, return None.
-    """
-    for span, following in pairwise(spans):
-        if following.began_s - _get_span_end(span) >= hold_s:
-            return span
-    return spans[-1] if spans else None
 
 
 def _get_span_end(span: OutageSpan) -> float:

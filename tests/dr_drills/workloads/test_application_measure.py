@@ -57,6 +57,15 @@ def test_interruption_at_the_failback_is_timed_from_its_own_start(first: tuple[t
     assert [outage["longest_low_s"], outage["longest_high_s"]] == pytest.approx([19.5, 20.3])
 
 
+@pytest.mark.parametrize("first", [(), ((10.5, 12.0),)], ids=["undisturbed", "disturbed"])
+def test_single_successes_do_not_divide_an_interruption_at_the_failback(first: tuple[tuple[float, float], ...]) -> None:
+    """The application is back only when it has stayed up for the hold time."""
+    outage = measure(*first, (110.0, 130.0), (130.5, 150.0), (150.5, 175.0))
+
+    assert outage["other_interruptions"] == 1
+    assert [outage["longest_low_s"], outage["longest_high_s"]] == pytest.approx([64.5, 65.3])
+
+
 def test_interruption_that_never_ends_has_no_upper_bound() -> None:
     """The application recovered from the fault, but not from the failback."""
     outage = measure((10.5, 36.0), (120.0, 999.0))

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from dr_drills.evidence.report.bounds import bound_longest_outage
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from dr_drills.workloads.outage import combine_outages, compute_client_outage, restrict_to_overall_outage
 from tests.dr_drills.workloads.attempting import BAD, DOUBT, GOOD, attempt, paced
@@ -51,6 +52,16 @@ def test_outage_without_acknowledgement_is_unknown() -> None:
     assert (never.seconds, never.high_s, never.back_s, never.held) == (None, None, None, False)
     assert never.low_s == pytest.approx(15)
     assert (nothing.seconds, nothing.attempts, nothing.held) == (None, 0, False)
+
+
+@pytest.mark.parametrize(("served_s", "longest_s", "count"), [(0.5, 80.5, 2), (11.0, 40.0, 3)])
+def test_later_outage_also_lasts_until_the_service_stays_up(served_s: float, longest_s: float, count: int) -> None:
+    """Two clients fail in turn after the healing. Their outages are separate only if the hold time lies between."""
+    clients = paced(150, [(5, 8), (30, 70)]), paced(150, [(70 + served_s, 110 + served_s)])
+    whole = combine_outages([compute_client_outage(attempts, 5.0, 10) for attempts in clients])
+
+    assert whole.seconds == pytest.approx(3.01)
+    assert bound_longest_outage(whole.document(), ()) == pytest.approx((longest_s, longest_s, count), abs=0.2)
 
 
 def test_brief_recovery_does_not_end_outage() -> None:
