@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import itertools
+import json
 import shutil
 from contextlib import ExitStack
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from govcloud.polling import wait_until
 from tests.lab.application_city import ApplicationCity
+from tests.lab.command import Govcloud
 from tests.lab.conftest import add_third_party_application
 from tests.lab.disaster import TABLE, SqlClient
 from tests.lab.installed.clients import CacheClient, DatabaseClient, FolderClient, keep_writing
@@ -51,6 +54,7 @@ FOLDERS = {
     "postgresql": (THIRD_PARTY_APPLICATION, THIRD_PARTY_FOLDER, "pdns"),
     "mysql": (WIKI, "/var/lib/mediawiki/images", "www-data"),
 }
+PROBE_SECRETS = {"postgresql": "api_key", "mysql": "probe_password"}
 
 
 def lose_city_and_fail_back(city: ApplicationCity, engine: str) -> list[Path]:
@@ -115,6 +119,36 @@ def upgrade_under_writes(city: ApplicationCity, database: DatabaseClient, folder
     return lost
 
 
+def try_probe(city: ApplicationCity, name: str, secret: str, credentials: Path) -> None:
+    """The new govcloud probes an instance that 1.0 deployed."""
+    application, file = city.read_application(name), city.scratch / secret
+    file.write_text(json.loads((credentials / "values.json").read_text())[secret])
+    url = f"https://{application.instances[0].address}:{application.port}"
+    city.run("app probe", name, "--url", url, "--secret", f"{secret}={file}", "--ca-file", credentials / "ca.crt")
+
+
+def check_readiness(lab: DeployedCity, dr_machine: Govcloud, folder: Path) -> None:
+    """The DR machine joins again, after it joined with 1.0. Both machines could then recover the cloud."""
+    document = dr_machine.run("join", "--output", folder, "--json", expect=None).document
+    if not document["ok"]:  # 1.0 did not record which files it fetched, so a changed one looks edited.
+        assert document["error"]["code"] == "join-file-conflict", document
+        document = dr_machine.run("join", "--output", folder.with_name("empty"), "--json").document
+    (joined,) = document["clouds"]
+    machines = ((lab.govcloud, lab.path), (dr_machine, Path(joined["topology"])))
+    for machine, topology in machines:
+        machine.run("timers", topology, "--output", topology.with_name("timers"))
+        assert (topology.with_name("timers") / f"govcloud-readiness-{lab.cloud.name}.timer").is_file()
+    lab.govcloud.run("restore", lab.path, "--rehearse", limit=900)
+    for machine, topology in machines:
+        # The lab runs no timers and has no monitoring, so the cloud as a whole is not ready.
+        ended = machine.run("status", topology, "--readiness", "--json", expect=None)
+        verdicts = {name: check["verdict"] for name, check in ended.document["checks"].items()}
+        print("readiness:", verdicts)
+        assert {verdicts[name] for name in ("backend", "topology", "secrets", "approvers", "ssh")} == {"pass"}, (
+            ended.text
+        )
+
+
 def check_saved_commits(city: ApplicationCity, engine: str) -> None:
     """`status` names each copy, which holds the lost row."""
     status, folder = city.run("status", "--json").out, f"/var/lib/{engine}/diverged"
@@ -139,12 +173,23 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
     monkeypatch.chdir(tmp_path)
     source, add_application = CLOUDS[engine]
     lab = DeployedCity(tmp_path / "city", source)
-    new_environ = dict(lab.govcloud.environ)
-    lab.govcloud.environ |= install_govcloud(VERSION_1_0, tmp_path / "tool")
+    (store := tmp_path / "store").mkdir()
+    lab.govcloud.environ["GOVCLOUD_STORE"] = store.as_uri()
+    new_environ, version_1_0 = dict(lab.govcloud.environ), install_govcloud(VERSION_1_0, tmp_path / "tool")
+    lab.govcloud.environ |= version_1_0
+    dr_machine = partial(
+        Govcloud,
+        tmp_path / "dr-home",
+        lab.layout.clouds_yaml,
+        LOGNAME="zhao.min",
+        GOVCLOUD_STORE=store.as_uri(),
+        GOVCLOUD_PASSPHRASE_FILE=str(lab.home / "passphrase"),
+    )
     assert "--readiness" not in lab.govcloud.run("status", "--help").out
     with deployed(lab, add_application):
         old, new = (ApplicationCity(lab.path, one, tmp_path) for one in (lab.govcloud.environ, new_environ))
         folder = FolderClient(old, *FOLDERS[engine])
+        dr_machine(**version_1_0).run("join", "--output", tmp_path / "dr")
         old.run("app credentials", folder.application, "--output", tmp_path / "credentials")
         database = DatabaseClient(engine, tmp_path / "credentials")
         reports = lose_city_and_fail_back(old, engine)
@@ -154,13 +199,14 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         run_backup_timer(old, engine)
 
         lab.govcloud.environ = new_environ
+        try_probe(new, folder.application, PROBE_SECRETS[engine], tmp_path / "credentials")
         assert upgrade_under_writes(new, database, folder) == {}
+        check_readiness(lab, dr_machine(), tmp_path / "dr")
 
         for report, head in heads.items():
             lab.govcloud.run("report", "verify", report, "--head", head)
         check_saved_commits(new, engine)
         restore_with_approval(new.run, new.path, tmp_path, "--application", folder.application, "--at", intact_at)
         assert database.read() == folder.read() == RESTORED
-        new.run("restore", "--rehearse")
         new.wait_until_healthy()
         new.run_drill("site-network-loss", "--site", find_primary_site(new, engine))
