@@ -180,7 +180,7 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
     dr_machine = partial(
         Govcloud,
         tmp_path / "dr-home",
-        lab.layout.clouds_yaml,
+        lab.folder / "clouds.yaml",
         LOGNAME="zhao.min",
         GOVCLOUD_STORE=store.as_uri(),
         GOVCLOUD_PASSPHRASE_FILE=str(lab.home / "passphrase"),
