@@ -116,6 +116,7 @@ def upgrade_under_writes(city: ApplicationCity, database: DatabaseClient, folder
         print(f"{type(client).__name__}: {len(times)} writes, longest pause {pause:.1f} s")
         if missing := times.keys() - present:
             lost[type(client).__name__] = sorted(missing)
+            print("lost:", lost)
     return lost
 
 
@@ -200,7 +201,7 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
 
         lab.govcloud.environ = new_environ
         try_probe(new, folder.application, PROBE_SECRETS[engine], tmp_path / "credentials")
-        assert upgrade_under_writes(new, database, folder) == {}
+        lost = upgrade_under_writes(new, database, folder)
         check_readiness(lab, dr_machine(), tmp_path / "dr")
 
         for report, head in heads.items():
@@ -210,3 +211,4 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         assert database.read() == folder.read() == RESTORED
         new.wait_until_healthy()
         new.run_drill("site-network-loss", "--site", find_primary_site(new, engine))
+    assert lost == {}  # This comes last, so that one lost write does not hide the other results of a long run.
