@@ -113,10 +113,10 @@ def upgrade_under_writes(city: ApplicationCity, database: DatabaseClient, folder
     for client, times in written.items():
         present = cache.select_present(list(times)) if client is cache else client.read()
         pause = max(later - earlier for earlier, later in itertools.pairwise(times.values()))
-        print(f"{type(client).__name__}: {len(times)} writes, longest pause {pause:.1f} s")
-        if missing := times.keys() - present:
-            lost[type(client).__name__] = sorted(missing)
-            print("lost:", lost)
+        name, missing = type(client).__name__, sorted(times.keys() - present)
+        print(f"{name}: {len(times)} writes, longest pause {pause:.1f} s, lost {missing}")
+        if missing:
+            lost[name] = missing
     return lost
 
 
