@@ -6,6 +6,7 @@ promote its own servers: the applications then run here, and cannot work without
 
 from __future__ import annotations
 
+import re
 import shutil
 import socketserver
 import subprocess
@@ -26,6 +27,7 @@ from playbooks.host.redis.caches import (
     STATUS_PORT,
     Settings,
     find_elected,
+    is_candidate,
     load_settings,
     read_opinion,
 )
@@ -67,6 +69,9 @@ class Agent:
         may_take_over = is_cut_off and any(map(_is_database_serving, self._settings.databases))
         for cache, server in self._servers.items():
             with suppress(redis.RedisError, OSError):
+                if cache not in self._states:
+                    self._admit_password(cache)
+            with suppress(redis.RedisError, OSError):
                 self._watch(cache, opinions)
             with suppress(redis.RedisError, OSError):
                 elected, info = find_elected(opinions, cache), server.info("replication")
@@ -82,9 +87,21 @@ class Agent:
                 if elected == own and info.get("connected_slaves"):
                     self._hand_back(cache)
 
+    def _admit_password(self, cache: str) -> None:
+        """Make a running server accept and use the platform's new password, and accept the old one until it restarts.
+
+        Otherwise the other hosts could not log in to a restarted primary, and would replace it while it serves.
+        """
+        started_with = (HOME / cache / "redis.conf").read_text(encoding="utf-8")
+        old, new = re.search(r'(?m)^masterauth "?([^"\n]+)', started_with), self._settings.get_password(cache)
+        if old and old[1] != new:
+            with self._settings.connect(self._settings.address, cache, old[1]) as server:
+                server.execute_command("ACL", "SETUSER", PLATFORM_USER, f">{new}")
+                server.config_set("masterauth", new)
+
     def _hand_back(self, cache: str) -> None:
         """Move a primary away from the DR site. Sentinel can elect it after a takeover: a primary shows no priority."""
-        if self._servers[cache].config_get("replica-priority")["replica-priority"] == "0":
+        if not is_candidate(self._servers[cache]):
             self._sentinels[self._settings.address].execute_command("SENTINEL", "FAILOVER", cache)
 
     def _watch(self, cache: str, opinions: list[dict[str, str]]) -> None:

@@ -36,9 +36,9 @@ class Settings:
     def get_password(self, cache: str) -> str:
         return self.passwords[f"{PLATFORM_USER}/{cache}"]
 
-    def connect(self, address: str, cache: str = "") -> redis.Redis:
+    def connect(self, address: str, cache: str = "", password: str = "") -> redis.Redis:
         """Return a client of a cache's server or, without `cache`, of a Sentinel, which trusts the certificate."""
-        login = {"username": PLATFORM_USER, "password": self.get_password(cache)} if cache else {}
+        login = {"username": PLATFORM_USER, "password": password or self.get_password(cache)} if cache else {}
         return redis.Redis(
             address,
             self.ports[cache] if cache else SENTINEL_PORT,
@@ -61,6 +61,11 @@ def read_opinion(sentinel: redis.Redis) -> dict[str, str] | None:
     with suppress(redis.RedisError, OSError):
         return {name: entry["ip"] for name, entry in sentinel.sentinel_masters().items()}
     return None
+
+
+def is_candidate(server: redis.Redis) -> bool:
+    """Return whether Sentinel may elect this server, which is so at the active sites."""
+    return bool(server.config_get("replica-priority")["replica-priority"] != "0")
 
 
 def find_elected(opinions: Iterable[Mapping[str, str] | None], cache: str) -> str:

@@ -1,4 +1,4 @@
-"""`govcloud-redis prepare CACHE` decides a server's role before it starts. `flush CACHE` empties a cache."""
+"""`govcloud-redis prepare|wait|flush CACHE`: the steps before and after a server's start, and emptying a cache."""
 
 from __future__ import annotations
 
@@ -8,9 +8,19 @@ from contextlib import suppress
 
 import redis
 
-from playbooks.host.redis.caches import HOME, SETTINGS, Settings, find_elected, load_settings, read_opinion
+from playbooks.host.redis.caches import (
+    HOME,
+    SETTINGS,
+    Settings,
+    find_elected,
+    is_candidate,
+    load_settings,
+    read_opinion,
+)
 
-FAILOVER_WAIT_S = 30
+FAILOVER_WAIT_S, SYNC_WAIT_S, INTERVAL_S = 30, 45, 0.2
+MAX_LINK_DOWN_S = 15
+"""A replica that lost its primary longer ago may be missing many writes, so the primary does not hand over to it."""
 
 
 def _ask_sentinels(settings: Settings, cache: str) -> str:
@@ -25,21 +35,59 @@ def _has_replica_keys(settings: Settings, cache: str) -> bool:
     return False
 
 
-def prepare(settings: Settings, cache: str) -> None:
-    """Write the configuration with which a server starts: as a replica, unless the Sentinels name it.
+def _start_handover(settings: Settings, cache: str) -> bool:
+    """Have Sentinel promote a replica that followed this host's stopped primary. Return whether there is one."""
+    for member in (one for one in settings.members if one != settings.address):
+        with suppress(redis.RedisError):
+            if not is_candidate(server := settings.connect(member, cache)):
+                continue
+            info = server.info("replication")
+            if info["role"] == "master":  # Sentinel has promoted it, and is about to announce that
+                return True
+            # The value is -1 if the link was never up, as after a cold start.
+            if 0 <= info.get("master_link_down_since_seconds", 0) <= MAX_LINK_DOWN_S:
+                with suppress(redis.RedisError):  # this only saves the time in which Sentinel would notice
+                    settings.connect(member).execute_command("SENTINEL", "FAILOVER", cache)
+                return True
+    return False
 
-    A primary without its files would empty its replicas, so it stays down until one of them has been elected.
+
+def prepare(settings: Settings, cache: str) -> None:
+    """Write the configuration with which a server starts: as a replica, unless the Sentinels still name it.
+
+    A primary that restarts stays down until a replica has been elected. If it returned at once, it could accept writes
+    while Sentinel is already replacing it. A primary without its files also waits, as it would empty its replicas.
     """
-    folder, until = HOME / cache, time.monotonic() + FAILOVER_WAIT_S
+    folder, until, is_handing_over = HOME / cache, time.monotonic() + FAILOVER_WAIT_S, False
     while (primary := _ask_sentinels(settings, cache)) == settings.address and time.monotonic() < until:
-        if (folder / "appendonlydir").exists() or not _has_replica_keys(settings, cache):
+        is_handing_over = _start_handover(settings, cache) or is_handing_over
+        if not is_handing_over and ((folder / "appendonlydir").exists() or not _has_replica_keys(settings, cache)):
             break
-        time.sleep(0.5)
+        time.sleep(INTERVAL_S)
     primary = primary or next(one for one in settings.members if one != settings.address)
     role = "" if primary == settings.address else f"replicaof {primary} {settings.ports[cache]}\n"
     folder.mkdir(mode=0o700, exist_ok=True)
     declared = (SETTINGS.parent / "caches" / f"{cache}.conf").read_text(encoding="utf-8")
     (folder / "redis.conf").write_text(declared + role, encoding="utf-8")
+
+
+def _is_stopped(settings: Settings, member: str, cache: str) -> bool:
+    try:
+        return not settings.connect(member, cache).ping()
+    except redis.ConnectionError:
+        return True
+
+
+def wait_for_sync(settings: Settings, cache: str) -> None:
+    """Return when a new replica has the primary's keys, because the primary's host may be the next to restart."""
+    until = time.monotonic() + SYNC_WAIT_S
+    while (primary := _ask_sentinels(settings, cache)) not in {"", settings.address} and time.monotonic() < until:
+        with suppress(redis.RedisError):
+            if _is_stopped(settings, primary, cache):  # it may be waiting for its turn to start
+                return
+            if settings.connect(settings.address, cache).info("replication").get("master_link_status") != "down":
+                return
+        time.sleep(INTERVAL_S)
 
 
 def flush(settings: Settings, cache: str) -> None:
@@ -49,4 +97,4 @@ def flush(settings: Settings, cache: str) -> None:
 
 
 if __name__ == "__main__":
-    {"prepare": prepare, "flush": flush}[sys.argv[1]](load_settings(), sys.argv[2])
+    {"prepare": prepare, "wait": wait_for_sync, "flush": flush}[sys.argv[1]](load_settings(), sys.argv[2])

@@ -10,6 +10,7 @@ import ctypes
 import json
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -86,6 +87,7 @@ class LocalHost:
     def __init__(self, root: Path, address: str, mounts: Mapping[Path, Path]) -> None:
         self.root, self.address, self._mounts = root, address, mounts
         self._processes = ExitStack()
+        self._units: dict[str, subprocess.Popen[bytes]] = {}
 
     def locate_file(self, path: str | Path) -> Path:
         return self.root / Path(path).relative_to("/")
@@ -135,7 +137,17 @@ class LocalHost:
         if argv[0].startswith("@"):  # the second word is the name by which the program is called
             argv = ["bash", "-c", 'exec -a "$1" "$0" "${@:2}"', argv[0][1:], *argv[1:]]
         command = self._build_command(argv, user)
-        self._processes.enter_context(subprocess.Popen(command, stdin=subprocess.DEVNULL, env=ENVIRONMENT, umask=0o022))
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, env=ENVIRONMENT, umask=0o022)
+        self._units[name + instance] = self._processes.enter_context(process)
+        if completion := unit.get("ExecStartPost"):
+            self.run_program(*completion.removeprefix("-").split(), user=user)
+
+    def restart_unit(self, name: str, instance: str = "") -> None:
+        """End a unit with SIGTERM, as systemd does, and start it again."""
+        nsenter = self._units[name + instance]
+        os.kill(int(Path(f"/proc/{nsenter.pid}/task/{nsenter.pid}/children").read_text()), signal.SIGTERM)
+        nsenter.wait(TIMEOUT_S)
+        self.start_unit(name, instance)
 
 
 @contextmanager

@@ -32,9 +32,8 @@ redis_cache_files: >-
   {% set _ = files.append({'path': '/etc/govcloud/redis/caches/' ~ cache.name ~ '.conf', 'group': 'redis', 'mode': '0640', 'content': text}) -%}
   {% endfor -%}
   {{ files }}
-redis_units: >-
-  {% set units = {'govcloud-sentinel': ['/etc/govcloud/tls'],
-  'govcloud-redis-agent': ['/usr/local/lib/govcloud/redis_agent.py', '/etc/govcloud/redis/settings.json']} -%}
+redis_cache_units: >-
+  {% set units = {} -%}
   {% for cache in redis_caches -%}
   {% set _ = units.update({'govcloud-redis@' ~ cache.name: ['/etc/govcloud/redis/caches/' ~ cache.name ~ '.conf', '/etc/govcloud/tls']}) -%}
   {% endfor -%}

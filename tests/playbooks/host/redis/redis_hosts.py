@@ -43,9 +43,11 @@ class RedisHost:
     ports: dict[str, int]
     _down_after: dict[str, str] = field(default_factory=dict)
 
-    def start_units(self) -> None:
+    def start_watchers(self) -> None:
         self.host.start_unit("govcloud-sentinel")
         self.host.start_unit("govcloud-redis-agent")
+
+    def start_servers(self) -> None:
         for cache in CACHES:
             self.host.start_unit("govcloud-redis@", cache)
 
@@ -118,6 +120,14 @@ def wait_for_primary(hosts: list[RedisHost], cache: str) -> RedisHost:
     return primary
 
 
+def wait_for_sentinels(hosts: list[RedisHost]) -> None:
+    """Wait until every Sentinel could replace a primary, and then suspend its failovers."""
+    for one in hosts:
+        for cache in CACHES:
+            wait_for(partial(one.is_failover_possible, cache))
+        one.suspend_failovers()
+
+
 def _derive_variables() -> dict[str, dict[str, Any]]:
     needs = {name: {"cache": "caches", "name": name, "memory_mb": 64} for name in CACHES}
     needs[SESSIONS]["keyspace_events"] = "Egx"
@@ -147,10 +157,9 @@ def run_redis_hosts() -> Iterator[list[RedisHost]]:
             host = stack.enter_context(local_hosts.run_host(own["govcloud_address"], TIMEOUTS))
             _configure_host(host, *files[name])
             hosts.append(RedisHost(host, {cache["name"]: cache["port"] for cache in own["redis_caches"]}))
-        for one in hosts:  # in the role's order, so the first servers start before a majority of Sentinels
-            one.start_units()
         for one in hosts:
-            for cache in CACHES:
-                wait_for(partial(one.is_failover_possible, cache))
-            one.suspend_failovers()
+            one.start_watchers()
+        for one in hosts:
+            one.start_servers()
+        wait_for_sentinels(hosts)
         yield hosts

@@ -134,7 +134,8 @@ def test_the_other_active_site_replaces_a_lost_primary_which_rejoins_as_a_replic
         for one in survivors:
             one.suspend_failovers()
         lost.host.power_on()
-        lost.start_units()
+        lost.start_watchers()
+        lost.start_servers()
 
     for cache in CACHES:
         lost.wait_for_value(cache, "before", "泉州")
