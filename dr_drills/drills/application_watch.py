@@ -288,7 +288,7 @@ class ApplicationWatch:
         return streak is not None and streak[1] - streak[0] >= seconds
 
     def _find_streak(self, client: TransactionClient) -> tuple[float, float] | None:
-        """Return the times of the first and last success since a client's last failure; None if it is failing now."""
+        """Return the times of the first and last success since a client's last interruption; None while it fails."""
         attempts, pause_s = self._list_attempts(client), self._workload.compute_max_pause_s(client)
         return find_healthy_streak(attempts, self._clock.monotonic(), pause_s)
 

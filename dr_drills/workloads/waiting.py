@@ -39,11 +39,16 @@ def list_cut_off_clients(clients: RunningClients, now: float) -> tuple[str, ...]
 def find_healthy_streak(
     attempts: Sequence[Attempt], now: float, cut_off_s: float = CUT_OFF_AFTER_S
 ) -> tuple[float, float] | None:
-    """Return when the first and the last success since a client's last failure ended; None if it is failing now.
+    """Return when the first and the last success since a client's last interruption ended; None if it is failing now.
 
-    The report takes these two times for how long the service stayed up, so a wait must not end on earlier ones.
+    The report takes these two times for how long the service stayed up, so a wait must not end on earlier ones. As
+    in the report, a response that took longer than `cut_off_s` is an interruption, which ends with that response.
     """
-    streak = list(takewhile(lambda attempt: attempt.outcome == ACKNOWLEDGED, reversed(attempts)))
+    streak = []
+    for attempt in takewhile(lambda attempt: attempt.outcome == ACKNOWLEDGED, reversed(attempts)):
+        streak.append(attempt)
+        if attempt.ended_s - attempt.began_s > cut_off_s:
+            break
     return (streak[-1].ended_s, streak[0].ended_s) if streak and now - streak[0].ended_s <= cut_off_s else None
 
 

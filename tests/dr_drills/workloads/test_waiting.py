@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
+from dr_drills.workloads.outage import compute_client_outage
 from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
 
 
@@ -67,6 +68,22 @@ def test_hold_counts_from_the_answer_to_a_slow_first_request() -> None:
 
     assert clients.waiter().wait_until_healthy(10, 60)
     assert clients.attempts("writer")[-1].ended_s - 100.9 >= 10
+
+
+def test_hold_restarts_after_a_slow_response() -> None:
+    """The report counts it as an interruption, and would find the hold too short."""
+
+    class StalledClients(Clients):
+        def attempts(self, name: str) -> Sequence[Attempt]:
+            slow = Attempt("writer", "", 104.0, 106.0, AttemptOutcome.ACKNOWLEDGED, "")
+            found = [slow, *(one for one in super().attempts(name) if not 104 <= one.began_s <= 106)]
+            return sorted((one for one in found if one.ended_s <= self.now), key=lambda one: one.ended_s)
+
+    clients = StalledClients()
+
+    assert clients.waiter().wait_until_healthy(10, 60)
+    outage = compute_client_outage(clients.attempts("writer"), 100.0, 10)
+    assert (outage.back_s, outage.held) == (106.0, True)
 
 
 @pytest.mark.slow
