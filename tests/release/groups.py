@@ -44,6 +44,7 @@ def build_groups(suites: dict[str, list[str]]) -> dict[str, tuple[str, ...]]:
     groups = dict(LOAD_GROUPS)
     for name in suites.keys() - NON_RELEASE_SUITES:
         files = sorted({test_id.partition("::")[0] for test_id in suites[name]})
-        groups[name] = (*PYTEST, "-v", "--durations=12", "--fail-on-skip", f"--suite={name}", *files)
+        # -rA shows what passed tests printed, which is the source of the benchmarks page's figures.
+        groups[name] = (*PYTEST, "-v", "-rA", "--durations=12", "--fail-on-skip", f"--suite={name}", *files)
     # The stock site keeps running after its tests, and would slow down later labs.
     return {name: groups[name] for name in sorted(groups, key=lambda name: (name == "stock", name))}
