@@ -18,7 +18,9 @@ from playbooks.host.redis.caches import (
     read_opinion,
 )
 
-FAILOVER_WAIT_S, SYNC_WAIT_S, INTERVAL_S = 30, 45, 0.2
+FAILOVER_WAIT_S = 60
+"""A Sentinel whose process was stalled takes no action for the next 30 s."""
+SYNC_WAIT_S, INTERVAL_S = 45, 0.2
 MAX_LINK_DOWN_S = 15
 """A replica that lost its primary longer ago may be missing many writes, so the primary does not hand over to it."""
 
@@ -39,15 +41,13 @@ def _start_handover(settings: Settings, cache: str) -> bool:
     """Have Sentinel promote a replica that followed this host's stopped primary. Return whether there is one."""
     for member in (one for one in settings.members if one != settings.address):
         with suppress(redis.RedisError):
-            if not is_candidate(server := settings.connect(member, cache)):
-                continue
-            info = server.info("replication")
-            if info["role"] == "master":  # Sentinel has promoted it, and is about to announce that
-                return True
-            # The value is -1 if the link was never up, as after a cold start.
-            if 0 <= info.get("master_link_down_since_seconds", 0) <= MAX_LINK_DOWN_S:
-                with suppress(redis.RedisError):  # this only saves the time in which Sentinel would notice
-                    settings.connect(member).execute_command("SENTINEL", "FAILOVER", cache)
+            server, sentinel = settings.connect(member, cache), settings.connect(member)
+            # The value is -1 if the link was never up, as after a cold start. A promoted replica has none.
+            down_s = server.info("replication").get("master_link_down_since_seconds", 0)
+            if is_candidate(server) and 0 <= down_s <= MAX_LINK_DOWN_S:
+                if (read_opinion(sentinel) or {}).get(cache) == settings.address:
+                    with suppress(redis.RedisError):  # a failover may be in progress already
+                        sentinel.execute_command("SENTINEL", "FAILOVER", cache)
                 return True
     return False
 

@@ -93,6 +93,11 @@ class RedisHost:
         for cache, milliseconds in self._down_after.items():
             self.query_sentinel("SET", cache, DOWN_AFTER, milliseconds)
 
+    def has_agents_timeouts(self) -> bool:
+        """Return whether a restarted agent has set them again, which would undo an earlier suspension."""
+        found = {cache: _parse_entry(self.query_sentinel("MASTER", cache))[DOWN_AFTER] for cache in CACHES}
+        return found == self._down_after
+
     def _list_peers(self, kind: str, cache: str) -> list[dict[str, str]]:
         """Return the SENTINELS or REPLICAS that this host's Sentinel knows."""
         return [_parse_entry(entry) for entry in self.query_sentinel(kind, cache)]
@@ -118,6 +123,12 @@ def wait_for_primary(hosts: list[RedisHost], cache: str) -> RedisHost:
     """Return the host to which the proxies would route, and fail if there are several."""
     (primary,) = wait_for(lambda: [one for one in hosts if one.is_serving(cache)])
     return primary
+
+
+def write_replicated_key(hosts: list[RedisHost], cache: str, key: str) -> None:
+    wait_for_primary(hosts, cache).query(cache, "SET", key, "泉州")
+    for one in hosts:
+        one.wait_for_value(cache, key, "泉州")
 
 
 def wait_for_sentinels(hosts: list[RedisHost]) -> None:

@@ -15,6 +15,7 @@ from tests.playbooks.host.redis.redis_hosts import (
     RedisHost,
     run_redis_hosts,
     wait_for_primary,
+    write_replicated_key,
 )
 from topology.kinds.redis import SENTINEL_PORT
 
@@ -25,12 +26,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 def hosts() -> Iterator[list[RedisHost]]:
     with run_redis_hosts() as running:
         yield running
-
-
-def write_replicated_key(hosts: list[RedisHost], cache: str, key: str) -> None:
-    wait_for_primary(hosts, cache).query(cache, "SET", key, "泉州")
-    for one in hosts:
-        one.wait_for_value(cache, key, "泉州")
 
 
 def test_a_write_reaches_both_replicas_and_no_other_cache(hosts) -> None:
