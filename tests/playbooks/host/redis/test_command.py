@@ -83,6 +83,7 @@ def test_restarts_with_a_new_password_hand_the_primary_over_and_lose_no_write(ho
 
 
 def test_a_primary_that_restarts_without_its_files_does_not_empty_its_replicas(hosts) -> None:
+    """It comes back as a replica, and gets its keys from its successor."""
     write_replicated_key(hosts, QUEUE, "job")
     emptied = wait_for_primary(hosts, QUEUE)
 
