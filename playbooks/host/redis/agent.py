@@ -98,6 +98,8 @@ class Agent:
             with self._settings.connect(self._settings.address, cache, old[1]) as server:
                 server.execute_command("ACL", "SETUSER", PLATFORM_USER, f">{new}")
                 server.config_set("masterauth", new)
+                # A Sentinel that tried the new password too early keeps its connection, and never logs in again.
+                server.execute_command("CLIENT", "KILL", "USER", "default")
 
     def _hand_back(self, cache: str) -> None:
         """Move a primary away from the DR site. Sentinel can elect it after a takeover: a primary shows no priority."""

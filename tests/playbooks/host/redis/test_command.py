@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from threading import Event, Thread
 
 import pytest
@@ -69,7 +70,9 @@ def test_restarts_with_a_new_password_hand_the_primary_over_and_lose_no_write(ho
         path.write_text(path.read_text().replace(OLD_PASSWORD, NEW_PASSWORD))
     for one in hosts:
         one.host.restart_unit("govcloud-redis-agent")
-    wait_for(lambda: all(can_log_in(one, NEW_PASSWORD) and one.has_agents_timeouts() for one in hosts))
+        wait_for(partial(can_log_in, one, NEW_PASSWORD))
+        wait_for(one.has_agents_timeouts)
+        one.suspend_failovers()
     wait_for_sentinels(hosts)
 
     with keep_writing(hosts) as acknowledged:
