@@ -33,6 +33,10 @@ class Settings:
     databases: list[str]
     passwords: dict[str, str] = field(repr=False)
 
+    @property
+    def peers(self) -> list[str]:
+        return [one for one in self.members if one != self.address]
+
     def get_password(self, cache: str) -> str:
         return self.passwords[f"{PLATFORM_USER}/{cache}"]
 

@@ -30,7 +30,7 @@ def _ask_sentinels(settings: Settings, cache: str) -> str:
 
 
 def _has_replica_keys(settings: Settings, cache: str) -> bool:
-    for member in (one for one in settings.members if one != settings.address):
+    for member in settings.peers:
         with suppress(redis.RedisError):
             if settings.connect(member, cache).info("keyspace"):
                 return True
@@ -39,7 +39,7 @@ def _has_replica_keys(settings: Settings, cache: str) -> bool:
 
 def _start_handover(settings: Settings, cache: str) -> bool:
     """Have Sentinel promote a replica that followed this host's stopped primary. Return whether there is one."""
-    for member in (one for one in settings.members if one != settings.address):
+    for member in settings.peers:
         with suppress(redis.RedisError):
             server, sentinel = settings.connect(member, cache), settings.connect(member)
             # The value is -1 if the link was never up, as after a cold start. A promoted replica has none.
@@ -64,7 +64,7 @@ def prepare(settings: Settings, cache: str) -> None:
         if not is_handing_over and ((folder / "appendonlydir").exists() or not _has_replica_keys(settings, cache)):
             break
         time.sleep(INTERVAL_S)
-    primary = primary or next(one for one in settings.members if one != settings.address)
+    primary = primary or settings.peers[0]
     role = "" if primary == settings.address else f"replicaof {primary} {settings.ports[cache]}\n"
     folder.mkdir(mode=0o700, exist_ok=True)
     declared = (SETTINGS.parent / "caches" / f"{cache}.conf").read_text(encoding="utf-8")

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.playbooks.host.redis.redis_hosts import (
@@ -12,20 +10,12 @@ from tests.playbooks.host.redis.redis_hosts import (
     QUEUE,
     SESSIONS,
     CommandRefused,
-    RedisHost,
-    run_redis_hosts,
     wait_for_primary,
     write_replicated_key,
 )
 from topology.kinds.redis import SENTINEL_PORT
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
-
-
-@pytest.fixture(scope="module")
-def hosts() -> Iterator[list[RedisHost]]:
-    with run_redis_hosts() as running:
-        yield running
 
 
 def test_a_write_reaches_both_replicas_and_no_other_cache(hosts) -> None:

@@ -18,7 +18,6 @@ from tests.playbooks.host.redis.redis_hosts import (
     SESSIONS,
     CommandRefused,
     RedisHost,
-    run_redis_hosts,
     wait_for_primary,
     wait_for_sentinels,
     write_replicated_key,
@@ -27,12 +26,6 @@ from tests.playbooks.host.redis.redis_hosts import (
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 OLD_PASSWORD, NEW_PASSWORD = PASSWORDS[f"govcloud/{SESSIONS}"], "changed-by-an-upgrade"
-
-
-@pytest.fixture(scope="module")
-def hosts() -> Iterator[list[RedisHost]]:
-    with run_redis_hosts() as running:
-        yield running
 
 
 @contextmanager
