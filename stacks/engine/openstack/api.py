@@ -151,12 +151,17 @@ class OpenStackApi:
         began, paces = time.monotonic(), self._client.wait_times
         if wait_kind:
             time.sleep(max(0.0, min(paces.first_poll_delay(self.site, wait_kind), self._deadline - began)))
-        pause = _FIRST_PAUSE
-        while (found := probe()) is None:
-            if time.monotonic() + pause >= self._deadline:
-                raise ResponseLost(f"site {self.site}: timed out waiting for {what}")
-            time.sleep(pause)
-            pause = min(_LONGEST_PAUSE, pause * _GROWTH)
+        pause, found = _FIRST_PAUSE, None
+        try:
+            while (found := probe()) is None and time.monotonic() + pause < self._deadline:
+                time.sleep(pause)
+                pause = min(_LONGEST_PAUSE, pause * _GROWTH)
+        except ResponseLost:
+            # A request that the deadline ended would not say what the operation was waiting for.
+            if time.monotonic() < self._deadline:
+                raise
+        if found is None:
+            raise ResponseLost(f"site {self.site}: timed out waiting for {what}")
         if wait_kind:
             paces.record(self.site, wait_kind, time.monotonic() - began)
         return found

@@ -271,10 +271,11 @@ def test_new_server_reports_the_port_it_was_given(site: FakeSite, provider: Open
 
 
 @pytest.mark.slow
-def test_server_build_timeout_has_unknown_outcome(site: FakeSite, provider: OpenStackProvider) -> None:
+@pytest.mark.parametrize("delay", [0, 4], ids=["between-polls", "during-a-poll"])
+def test_server_build_timeout_has_unknown_outcome(site: FakeSite, provider: OpenStackProvider, delay: int) -> None:
     """The server may still become active, so it is not removed."""
     site.on("POST", SERVERS, answer(202, {"server": {"id": "s1"}}))
-    site.on("GET", f"{SERVERS}/s1", shown("BUILD"))
+    site.on("GET", f"{SERVERS}/s1", slow(delay, shown("BUILD")))
     with pytest.raises(ResponseLost, match=r"timed out .* s1"):
         provider.create(INSTANCE, SERVER, 1.5)
     assert not any(request.startswith("DELETE") for request in site.requests())
