@@ -62,7 +62,8 @@ def summarize_clients(
 
 
 def _summarize_group(service: str, kind: str, lanes: Sequence[Sequence[Attempt]], now_s: float) -> ClientGroupStatus:
-    from dr_drills.workloads.waiting import CUT_OFF_AFTER_S, find_last_acknowledged_time
+    from dr_drills.workloads.outage import MAX_PAUSE_S
+    from dr_drills.workloads.waiting import find_last_acknowledged_time
 
     unserved = [now_s - (find_last_acknowledged_time(lane) or lane[0].began_s) for lane in lanes]
     recent = [a for lane in lanes for a in takewhile(lambda a: now_s - a.ended_s < WINDOW_S, reversed(lane))]
@@ -72,7 +73,7 @@ def _summarize_group(service: str, kind: str, lanes: Sequence[Sequence[Attempt]]
         service=service,
         kind=kind,
         clients=len(lanes),
-        failing=sum(seconds > CUT_OFF_AFTER_S for seconds in unserved),
+        failing=sum(seconds > MAX_PAUSE_S for seconds in unserved),
         since_s=max(unserved),
         per_s=len(good) / span_s if span_s > 0 else 0.0,
         latency_s=median(good) if good else None,

@@ -12,7 +12,8 @@ from typing import Self
 from dr_drills.drills.run_errors import build_baseline_error
 from dr_drills.time_source import TimeSource
 from dr_drills.workloads.attempts import Attempt
-from dr_drills.workloads.waiting import CUT_OFF_AFTER_S, POLL_INTERVAL_S, find_last_acknowledged_time
+from dr_drills.workloads.outage import MAX_PAUSE_S
+from dr_drills.workloads.waiting import POLL_INTERVAL_S, find_last_acknowledged_time
 from dr_drills.workloads.workload_runner import WorkloadRunner
 
 WINDOW_S, WINDOW_AFTER_RELAPSE_S = 5.0, 10.0
@@ -32,7 +33,7 @@ class BaselineClient:
 
     name: str
     list_attempts: Callable[[], Sequence[Attempt]]
-    max_pause_s: float = CUT_OFF_AFTER_S
+    max_pause_s: float = MAX_PAUSE_S
     find_oldest_running_s: Callable[[], float | None] = lambda: None
     is_application: bool = False
 

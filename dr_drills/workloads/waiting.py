@@ -8,10 +8,9 @@ from itertools import takewhile
 from typing import Any, Protocol
 
 from dr_drills.workloads.attempts import Attempt
+from dr_drills.workloads.outage import MAX_PAUSE_S
 
 ACKNOWLEDGED = "acknowledged"
-CUT_OFF_AFTER_S = 1.0
-"""A client with no acknowledgement for this long is considered cut off."""
 POLL_INTERVAL_S = 0.2
 
 
@@ -31,13 +30,13 @@ def find_last_acknowledged_time(attempts: Sequence[Attempt]) -> float | None:
 
 
 def list_cut_off_clients(clients: RunningClients, now: float) -> tuple[str, ...]:
-    """Return the names of the test clients that have had no successful request for CUT_OFF_AFTER_S seconds."""
+    """Return the names of the test clients that have had no successful request for MAX_PAUSE_S seconds."""
     ends = {name: find_last_acknowledged_time(clients.attempts(name)) for name in clients.rates()}
-    return tuple(name for name, end in ends.items() if end is None or now - end > CUT_OFF_AFTER_S)
+    return tuple(name for name, end in ends.items() if end is None or now - end > MAX_PAUSE_S)
 
 
 def find_healthy_streak(
-    attempts: Sequence[Attempt], now: float, cut_off_s: float = CUT_OFF_AFTER_S
+    attempts: Sequence[Attempt], now: float, cut_off_s: float = MAX_PAUSE_S
 ) -> tuple[float, float] | None:
     """Return when the first and the last success since a client's last interruption ended; None if it is failing now.
 
