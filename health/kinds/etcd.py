@@ -240,11 +240,19 @@ def _verify_write_and_read(tools: SmokeTestContext, writer: Host, reader: Host) 
     key, value = f"/govcloud/verify/{secrets.token_hex(8)}", secrets.token_hex(8)
     etcd.put(tools.web, writer.address, key, value)
     read_back = etcd.get(tools.web, reader.address, key)
+    revisions = {etcd.read_revision(tools.web, member.address, key) for member in (writer, reader)}
     deleted = etcd.delete(tools.web, writer.address, key)
     if read_back != value or not deleted:
         raise SmokeTestFailed(
             f"the test key could not be read through {reader.name}, or not deleted",
             f"测试键无法经 {reader.name} 读出，或未能删除",
+        )
+    if len(revisions) > 1:
+        raise SmokeTestFailed(
+            f"{writer.name} and {reader.name} hold different data, so a failover is unsafe:"
+            " see 'Diverged etcd members' in docs/runbooks/troubleshooting.md",
+            f"{writer.name} 与 {reader.name} 的数据不一致，故障切换不安全："
+            "见 docs/runbooks/troubleshooting.md 的“Diverged etcd members”",
         )
     return Text(
         f"a test key was written, read through {reader.name} and deleted", f"测试键已写入、经 {reader.name} 读出并删除"
@@ -279,7 +287,10 @@ RULES = (
 SMOKE_TESTS = (
     HealthRule(
         "V06",
-        Text("Every etcd member serves quorum reads and writes.", "每个 etcd 成员都可完成多数派读写。"),
+        Text(
+            "Every etcd member serves quorum reads and writes, at the same revision.",
+            "每个 etcd 成员都可完成多数派读写，且修订号一致。",
+        ),
         _list_etcd_tests,
     ),
 )

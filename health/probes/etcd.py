@@ -76,6 +76,12 @@ def get(web: ProbeClient, address: str, key: str) -> str | None:
     return b64decode(entries[0].get("value", "")).decode() if entries else None
 
 
+def read_revision(web: ProbeClient, address: str, key: str) -> int:
+    """Return the revision at which one member last changed a key, or 0 if it has no such key. Raises NoAnswer."""
+    entries = call_etcd(web, address, "kv/range", {"key": encode_base64(key)}).get("kvs") or [{}]
+    return int(entries[0].get("mod_revision", 0))
+
+
 def delete(web: ProbeClient, address: str, key: str) -> int:
     """Delete a key through one member and return the number of keys deleted. Raises NoAnswer."""
     return int(call_etcd(web, address, "kv/deleterange", {"key": encode_base64(key)}).get("deleted") or 0)

@@ -75,6 +75,9 @@ class Reader:
             os.killpg(shell.pid, signal.SIGKILL)
             said, _ = shell.communicate()
             raise AssertionError(f"not done in {limit:g} s:\n{script}\n{said}") from None
+        except KeyboardInterrupt:  # The shell has its own session, and its blocks wait without a limit.
+            os.killpg(shell.pid, signal.SIGKILL)
+            raise
         print(f"$ {script[-200:]}\n{said}")
         return said
 
@@ -212,15 +215,17 @@ def test_manual_switchovers_lose_no_row(reader: Reader) -> None:
 
 
 def test_manual_survivor_serves_alone_and_rejoins_the_others(reader: Reader) -> None:
-    """The primary's site and the DR site lose power."""
+    """The primary's site and the DR site lose power, and the survivor's etcd crashes."""
     with citizens(reader.demo_city, "survivor") as citizen:
         reader.power("off", reader.a, "away")
+        assert "killed" in reader.run("./on $b etcd 'sudo pkill -KILL -x etcd' && echo killed")
         reader.type(SURVIVOR)
         wait_for_receipts(citizen)
         reader.power("on", reader.a, "away")
         reader.type(TAKE_BACK)
 
     assert lost(reader.demo_city, citizen) == []
+    reader.demo_city.assert_etcd_members_agree()
 
 
 def test_manual_dr_failover_and_failback_keep_dr_writes(reader: Reader) -> None:

@@ -107,11 +107,12 @@ def test_recover_fails_over_when_one_site_is_lost(town: Town) -> None:
 
 
 def test_survivor_serves_alone_until_the_others_are_back(town: Town) -> None:
-    """Two people attest that the other sites are off. Their databases wait when they boot."""
+    """Two people attest that the other sites are off, and the survivor's etcd crashes. Returning databases wait."""
     duty, demo_city = town.duty, town.demo_city
     led_from(duty, "north")
     with BackgroundClients(demo_city, "two-lost") as outside:
         town.lab("power off --site north --site away")
+        demo_city.govcloud.run("lab", "shell", demo_city.path, "quorum-south-1", "--", "pkill", "-KILL", "-x", "etcd")
         found = duty.recover(1, "north", "away")["services"]["records"]
         assert (found["situation"], found["leader"]) == ("survivor-alone", "south")
     lost = told("two sites lost", outside.measure_impact())
@@ -123,6 +124,7 @@ def test_survivor_serves_alone_until_the_others_are_back(town: Town) -> None:
     back = told("two sites back", outside.measure_impact())
 
     assert lost.lost == back.lost == 0
+    demo_city.assert_etcd_members_agree()
 
 
 def test_dr_site_serves_clients_with_only_its_own_resources(town: Town, tmp_path: Path) -> None:

@@ -27,11 +27,16 @@ SCRIPT_PREFIX = (
     "set -eu; data=$(sed -n 's/^ETCD_DATA_DIR=//p' /etc/default/etcd); token=/var/lib/govcloud/etcd-first-start; "
     'case "$data" in /var/lib/etcd/?*) ;; *) echo "no data directory: $data" >&2; exit 3 ;; esac; '
 )
+# A forced start drops the log entries whose commit a killed etcd had not flushed, but keeps their effect on the data.
+# Members that replayed this log would hold different data. So the forced start takes a snapshot, and a second start
+# forgets the log before it, which makes new members copy the data. Only that start listens where clients can find it.
+FORCE_SETTINGS = "ETCD_FORCE_NEW_CLUSTER=true ETCD_SNAPSHOT_COUNT=1 ETCD_LISTEN_CLIENT_URLS=https://127.0.0.1:0"
 # The unit reads the first-start file at every start. Once it is deleted, the next start is normal without a reload.
 FORCE_SCRIPT = SCRIPT_PREFIX + (
     "trap 'rm -f \"$token\"; sync \"${token%/*}\"' EXIT; trap 'exit 1' HUP INT TERM; systemctl stop etcd; "
     'cp -a --reflink=auto "$data" "$data.before-force-$(date -u +%Y%m%dT%H%M%SZ)"; '
-    'mkdir -p "${token%/*}"; echo ETCD_FORCE_NEW_CLUSTER=true > "$token"; systemctl start etcd'
+    'mkdir -p "${token%/*}"; '
+    f'printf "%s\\n" {FORCE_SETTINGS} > "$token"; systemctl start etcd; rm "$token"; systemctl restart etcd'
 )
 HAS_DATA_SCRIPT = SCRIPT_PREFIX + 'ls "$data/member/wal"'
 # With neither data nor a first-start file, the unit does not start, even after a reboot.

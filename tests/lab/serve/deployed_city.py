@@ -21,6 +21,7 @@ import topology
 from dr_drills.drills import scenarios
 from govcloud.home import get_state_directory
 from govcloud.polling import poll
+from health.probes import etcd
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
@@ -105,6 +106,15 @@ class DeployedCity:
             if not (status := self.govcloud.run("status", self.path, expect=None)).code:
                 return
         raise AssertionError(status.text)
+
+    def assert_etcd_members_agree(self) -> None:
+        """Members with different histories store the same write at different revisions."""
+        key = "/govcloud/test/agreement"
+        for members in self.fleet.etcd_clusters().values():
+            etcd.put(self.web, members[0].address, key, "1")
+            revisions = {one.name: etcd.read_revision(self.web, one.address, key) for one in members}
+            etcd.delete(self.web, members[0].address, key)
+            assert len(set(revisions.values())) == 1, revisions
 
     @cached_property
     def fleet(self) -> Fleet:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -22,8 +23,10 @@ from dr_drills.failover.actions.etcd import (
 from dr_drills.failover.actions.tools import ActionTools
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
+from health.kinds.etcd import _verify_write_and_read
 from health.probes import etcd as etcd_probe
 from health.probes.etcd import call_etcd, get, put
+from health.smoke_tests.runner import SmokeTestFailed
 from inventories.fleet import Host
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.fakes import FakeCommandRunner
@@ -121,6 +124,31 @@ def test_forced_cluster_readmits_both_lost_members(store: EtcdCluster) -> None:
     store.systemctl("anxi", "stop")
     store.systemctl("anxi", "start")
     assert len(store.members("anxi")) == 3
+
+
+@pytest.mark.parametrize("takes_snapshot", [True, False], ids=["with-snapshot", "negative-control"])
+def test_rejoined_members_have_the_last_write_of_a_killed_survivor(
+    store: EtcdCluster, monkeypatch: pytest.MonkeyPatch, *, takes_snapshot: bool
+) -> None:
+    """Without the snapshot they lack it, and the smoke test notices."""
+    if not takes_snapshot:
+        monkeypatch.setattr(etcd, "FORCE_SCRIPT", etcd.FORCE_SCRIPT.replace("ETCD_SNAPSHOT_COUNT=1", ""))
+    client = store.tools.create_client(10)
+    # The quorum now needs the survivor, so it stores the write before it can learn of the commit.
+    store.systemctl("changle", "stop")
+    put(client, store.address("anxi"), "key", "last")
+    call_etcd(client, store.address("anxi"), "maintenance/hash", {})  # This flushes the data, but not the log.
+    for site in ("anxi", "donghai"):
+        store.systemctl(site, "kill")
+
+    force_new_etcd_cluster(store.tools, LOST, CASE, step(FORCE_ETCD, "anxi"))
+    wipe_etcd_members(store.tools, LOST, CASE, step(WIPE_MEMBER, "donghai"))
+    _add(store, "donghai")
+
+    pair = [replace(store.places[site], address=store.address(site)) for site in ("anxi", "donghai")]
+    assert [get(client, one.address, "key") for one in pair] == ["last", "last" if takes_snapshot else None]
+    with nullcontext() if takes_snapshot else pytest.raises(SmokeTestFailed):
+        _verify_write_and_read(SimpleNamespace(web=client), *pair)
 
 
 def test_site_with_two_members_forces_one_and_readds_other(store: EtcdCluster) -> None:

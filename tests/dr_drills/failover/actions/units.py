@@ -32,6 +32,8 @@ case "$*" in
     if [ ! -e data/member/wal ] && [ ! -e token ]; then echo "assertion failed" >&2; exit 1; fi
     if [ ! -e wanted ]; then : >log; touch wanted; setsid "$0" keep </dev/null >/dev/null 2>&1 & fi
     if [ "$2" = etcd ]; then until grep -q "ready to serve" log 2>/dev/null; do sleep 0.05; done; fi ;;
+  "restart etcd") "$0" stop etcd && "$0" start etcd ;;
+  "kill etcd") rm wanted; kill -KILL "$(cat pid)" ;;
   *) exit 2 ;;
 esac
 """
