@@ -148,6 +148,11 @@ def test_files_are_loaded_and_one_path_is_restored(city: ApplicationCity, tmp_pa
     city.run("restore", *selection[:2], "--at", "2020-01-01T00:00Z", expect=3)
 
 
+def remove_numbered_files(city: ApplicationCity, directory: str, count: int) -> None:
+    for first in range(0, count, 40):
+        shell(city, "south", f"cd {directory}; seq {first} {first + 39} | xargs -n 5 -P 8 rm")
+
+
 def test_a_restore_survives_its_own_death_and_the_loss_of_its_site(city: ApplicationCity, tmp_path: Path) -> None:
     """The first run is killed, and the second loses the server on which it works. No file is ever damaged."""
     name, count = secrets.token_hex(4), 240
@@ -155,8 +160,7 @@ def test_a_restore_survives_its_own_death_and_the_loss_of_its_site(city: Applica
         write_file(tmp_path / name / str(number), f"{number}\n".encode())
     city.run("app load", REDMINE, "attachments", "--from", tmp_path)
     at = mark_time()
-    for first in range(0, count, 40):
-        shell(city, "south", f"cd {name}; seq {first} {first + 39} | xargs -n 5 -P 8 rm")
+    remove_numbered_files(city, name, count)
     options = ("--application", REDMINE, "--at", at, "--path", f"attachments/{name}", "--put-back", "--yes")
 
     def count_files() -> int:
@@ -179,6 +183,8 @@ def test_a_restore_survives_its_own_death_and_the_loss_of_its_site(city: Applica
     assert (ended.code, 0 < stopped_at < count) == (0, True), ended.text
     assert "files-north-1" in ended.err
     assert shell(city, "south", f"cd {name}; seq 0 {count - 1} | xargs cat").split() == list(map(str, range(count)))
+    # The ransomware tests damage every file in the folder, and would need minutes for these.
+    remove_numbered_files(city, name, count)
 
 
 def test_the_restore_test_includes_files(city: ApplicationCity) -> None:
