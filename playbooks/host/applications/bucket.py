@@ -20,7 +20,6 @@ class Bucket:
 
     def __init__(self, url: str, access_key: str, secret_key: str) -> None:
         self._url, self._access_key, self._secret_key = urlsplit(url), access_key, secret_key.encode()
-        self._tls = ssl.create_default_context(cafile=CA_FILE) if self._url.scheme == "https" else None
         self._idle = SimpleQueue[HTTPConnection]()
 
     def read_head(self, name: str, seconds: float) -> HTTPResponse:
@@ -48,7 +47,10 @@ class Bucket:
             self._idle.get().close()
 
     def _connect(self) -> HTTPConnection:
-        return HTTPSConnection(self._url.netloc, context=self._tls) if self._tls else HTTPConnection(self._url.netloc)
+        if self._url.scheme != "https":
+            return HTTPConnection(self._url.netloc)
+        # A folder stays mounted while the CA is rotated, so each connection reads the file again.
+        return HTTPSConnection(self._url.netloc, context=ssl.create_default_context(cafile=CA_FILE))
 
     def _send(
         self,
