@@ -15,14 +15,11 @@ from playbooks.host.applications import bucket
 
 def test_a_running_client_follows_a_rotation_of_the_ca(tmp_path, monkeypatch):
     """It trusts the new CA as soon as the host's file has it, and not before."""
-    ca_file, server_file, context = (
-        tmp_path / "ca.crt",
-        tmp_path / "server.pem",
-        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER),
-    )
+    ca_file, server_file = tmp_path / "ca.crt", tmp_path / "server.pem"
     old, new = (create_ca("city", datetime.now(UTC)) for _ in range(2))
     pair = issue_certificate(new, "files", ["127.0.0.1"], datetime.now(UTC))
     server_file.write_text(pair.certificate + pair.key)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(server_file)
     ca_file.write_text(old.certificate)
     monkeypatch.setattr(bucket, "CA_FILE", str(ca_file))
