@@ -143,10 +143,11 @@ def test_roles_survive_a_power_cut(name: str) -> None:
         clients = {one: open_client(one, town, stack) for one in TOWNS[name].virtual if one in WRITTEN}
         assert len(guests) >= len(TOWNS[name].virtual)
         installed = {host: list_installed_files(town, host) for host in guests}
-        for host in guests:
-            town.run_on(host, "sh", "-c", f"echo present >> {UNFLUSHED}")
         with ExitStack() as writers:
             written = {one: writers.enter_context(keep_writing(client)) for one, client in clients.items()}
+            # Linux is free to write this file early, so it is created as late as possible.
+            for host in guests:
+                town.run_on(host, "sh", "-c", f"echo present >> {UNFLUSHED}")
             town.cut_power(*guests, *(MYSQL_REPLICAS if "content" in written else ()))
         town.restore_power(*guests)
         if "content" in written:
@@ -158,7 +159,6 @@ def test_roles_survive_a_power_cut(name: str) -> None:
         for service, acknowledged in written.items():
             assert not acknowledged - clients[service].select_present(acknowledged)
             print(f"{service}: all {len(acknowledged)} acknowledged writes were kept")
-        # Linux is free to write the file early, and some guests do.
         assert not all(town.run_on(host, "sh", "-c", f"grep present {UNFLUSHED} || true") for host in guests)
         for host in guests:
             assert not sorted(installed[host] - list_installed_files(town, host))
