@@ -80,6 +80,7 @@ def test_run_completes_although_every_controller_is_killed(demo_city: DeployedCi
         assert kind.may_lose or rows["lost"] == 0
         assert is_well(demo_city)
         assert diff_snapshots(before, snapshot_lab(demo_city.layout)) == []
-        if next(act for act in acts if act.startswith(("step-", "heal-"))).startswith("step-"):
+        # A quick heal can end before its controller is killed, so it shows as either `heal-intent` or `healed`.
+        if next(act for act in acts if act.startswith(("step-", "heal"))).startswith("step-"):
             break
     assert len(acts) >= kind.acts, acts
