@@ -149,9 +149,6 @@ def may_have_taken_over(events: Sequence[Event], may_be_primary: Callable[[], bo
     return meant or (may_lack_last_events(events) and may_be_primary())
 
 
-def may_survivor_be_primary(states: Iterable[ClusterState], lost: Collection[str]) -> bool:
-    """Return whether a surviving site may be primary, that is, its database is not known to be a standby."""
-    standby_roles = {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}
-    return any(
-        view.role not in standby_roles for state in states for site, view in state.nodes.items() if site not in lost
-    )
+def collect_survivor_roles(states: Iterable[ClusterState], lost: Collection[str]) -> set[NodeRole]:
+    """Return the roles of the databases outside the lost sites. A site without a server of a service has no role."""
+    return {state.nodes[site].role for state in states for site in (*state.city, state.dr) if site and site not in lost}

@@ -20,6 +20,7 @@ from dr_drills.drills.gates import describe_active_faults, require_no_findings
 from dr_drills.drills.healing import HEAL_ATTEMPTS, adopt_unrecorded_faults, heal_all_faults, lift_fences
 from dr_drills.drills.history import (
     STOP_GATE,
+    collect_survivor_roles,
     has_completed_hold_phase,
     has_made_changes,
     has_run_ended,
@@ -27,7 +28,6 @@ from dr_drills.drills.history import (
     list_unhealed_faults,
     may_have_promoted,
     may_have_taken_over,
-    may_survivor_be_primary,
     should_skip_recovery,
 )
 from dr_drills.drills.injection import inject_faults
@@ -58,11 +58,13 @@ from govcloud.errors import GovcloudError
 from govcloud.interrupts import act_or_undo, allow_interrupts
 from govcloud.parallel import call_parallel
 from govcloud.text import Text
+from topology.planning.cluster_state import NodeRole
 
 RECOVERY_BASELINE_S = 5.0
 HOLD_LIMIT_S = 180.0
 REJOIN_LIMIT_S = 300.0
 HANDOVER_CLEANUP_S = 5.0
+SURVIVOR_ROLE_LIMIT_S, SURVIVOR_ROLE_INTERVAL_S = 30.0, 0.5
 NON_DATABASE_FINDING = re.compile(r"S(?!0[1-5] )\d+ ")
 """Matches the findings of all status rules except those on the roles and replication of database servers."""
 
@@ -297,13 +299,24 @@ class RunController:
 
     def _heal_all(self, attempts: int = HEAL_ATTEMPTS) -> tuple[ActiveFault, ...]:
         environment, lost = self._environment, self._resolved.lost_sites
-        taken_over = may_have_taken_over(
-            self._log.events, lambda: may_survivor_be_primary(environment.driver.observe_services().values(), lost)
-        )
-        stopped = lost if taken_over else ()
+        stopped = lost if may_have_taken_over(self._log.events, self._may_survivor_be_primary) else ()
         return heal_all_faults(
             self._log, environment.injector, environment.out_of_band, stopped, self._clock.sleep, attempts=attempts
         )
+
+    def _may_survivor_be_primary(self) -> bool:
+        """Return False only if all databases at the surviving sites are seen to be standbys.
+
+        A busy host may miss a poll. A wrong yes stops the lost sites' databases and leaves the cloud without a primary,
+        so an unknown role is polled again.
+        """
+        deadline_s = self._clock.monotonic() + SURVIVOR_ROLE_LIMIT_S
+        while True:
+            states = self._environment.driver.observe_services().values()
+            roles = collect_survivor_roles(states, self._resolved.lost_sites)
+            if NodeRole.PRIMARY in roles or NodeRole.UNKNOWN not in roles or self._clock.monotonic() > deadline_s:
+                return not roles <= {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}
+            self._clock.sleep(SURVIVOR_ROLE_INTERVAL_S)
 
     def _rejoin(self, waiter: ClientWaiter) -> None:
         if self._resolved.ends_degraded:

@@ -6,13 +6,14 @@ import os
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
 
 from dr_drills.drills.healing import heal_run
-from dr_drills.drills.history import has_run_ended, list_unhealed_faults, may_have_promoted
+from dr_drills.drills.history import collect_survivor_roles, has_run_ended, list_unhealed_faults, may_have_promoted
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
@@ -35,7 +36,9 @@ from tests.dr_drills.drills.simulated_cloud import (
     run_with_hook,
     snapshot_run,
 )
+from tests.topology.planning.sites import DR
 from tests.topology.planning.walks import check_invariants
+from topology.planning.cluster_state import NodeRole
 
 SCRIPTS = {script.scenario.scenario: script for script in (BY_LEASE, FAST, CITY_LOST, THERE_AND_BACK)}
 KILLED = 9
@@ -159,6 +162,37 @@ def test_run_with_truncated_journal_heals_without_split_brain(
         cloud.sleep(60)
         check_invariants(cloud.truth, kinds(folder))
     assert len(moments) >= 2, "the run was killed nowhere"
+
+
+@pytest.mark.parametrize(("missed_polls", "is_stopped"), [(0, False), (3, False), (10**6, True)])
+def test_break_glass_stops_the_city_only_if_the_dr_site_stays_silent(
+    tmp_path: Path, monkeypatch, missed_polls: int, *, is_stopped: bool
+) -> None:
+    """The controller died between the faults, so nothing was promoted, but its journal cannot prove that."""
+    cloud = SimulatedCloud.load(snapshot_run(tmp_path, CITY_LOST, "act")[0], DR)
+    observe, polls, stopped = cloud.observe_services, count(), []
+
+    def observe_busy_dr_site():
+        roles = {DR: NodeRole.UNKNOWN} if next(polls) < missed_polls else {}
+        return {name: state.with_nodes(roles) for name, state in observe().items()}
+
+    monkeypatch.setattr(cloud, "observe_services", observe_busy_dr_site)
+    monkeypatch.setattr(cloud, "stop_databases", stopped.append)
+    with cloud.resume() as journal:
+        journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
+        cloud.run_drill(CITY_LOST, journal)
+
+    assert stopped == (list(CITY_LOST.lost_sites) if is_stopped else [])
+    assert not cloud.in_force()
+
+
+def test_site_without_a_database_is_no_survivor(tmp_path: Path) -> None:
+    """Its role is always unknown, which must not count as a possible primary."""
+    (state,) = build_cloud(tmp_path, CITY_LOST).observe_services().values()
+    state = state.with_nodes({DR: NodeRole.UNKNOWN})
+
+    assert collect_survivor_roles([state], state.city) == {NodeRole.UNKNOWN}
+    assert not collect_survivor_roles([replace(state, dr="")], state.city)
 
 
 @pytest.mark.parametrize("moment", ["event", "act"])
