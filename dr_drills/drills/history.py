@@ -151,4 +151,4 @@ def may_have_taken_over(events: Sequence[Event], may_be_primary: Callable[[], bo
 
 def collect_survivor_roles(states: Iterable[ClusterState], lost: Collection[str]) -> set[NodeRole]:
     """Return the roles of the databases outside the lost sites. A site without a server of a service has no role."""
-    return {state.nodes[site].role for state in states for site in (*state.city, state.dr) if site and site not in lost}
+    return {state.nodes[site].role for state in states for site in state.database_sites if site not in lost}

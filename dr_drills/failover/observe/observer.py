@@ -206,6 +206,6 @@ def _is_settled(state: ClusterState) -> bool:
     return (
         Tristate.UNKNOWN not in answers
         and state.route is not None
-        and all(state.nodes[site].streaming is Tristate.YES for site in (*state.city, state.dr) if site)
+        and all(state.nodes[site].streaming is Tristate.YES for site in state.database_sites)
         and not (state.dr and Tristate.UNKNOWN in map(state.following, ClusterSide))
     )
