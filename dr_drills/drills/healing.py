@@ -8,6 +8,7 @@ from typing import Protocol
 
 from dr_drills.drills.history import (
     FENCE_RULE,
+    collect_survivor_roles,
     has_run_ended,
     is_production_run,
     list_open_fences,
@@ -22,10 +23,13 @@ from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.run_log import RunLog
+from dr_drills.failover.drivers import DatabaseDriver
 from dr_drills.faults.active_fault import ActiveFault
+from dr_drills.time_source import TimeSource
 from govcloud.errors import GovcloudError
 from govcloud.interrupts import allow_interrupts
 from govcloud.text import Text
+from topology.planning.cluster_state import NodeRole
 
 UNFENCE_TEXT = Text("the other sites lift the fence around the site", "其他中心解除对该中心的隔离")
 FENCE_KEPT_REASON = (
@@ -33,6 +37,7 @@ FENCE_KEPT_REASON = (
 )
 HEAL_ATTEMPTS = 3
 RETRY_DELAY_S = 2.0
+SURVIVOR_ROLE_LIMIT_S, SURVIVOR_ROLE_INTERVAL_S = 30.0, 0.5
 ABANDONED_REASON = {
     "rule": "D04",
     "en": "the faults were healed and the run was not resumed",
@@ -68,6 +73,24 @@ def adopt_unrecorded_faults(log: RunLog, injector: FaultInjector, planned: Itera
         if fault in active and fault not in known:
             meaning = FAULTS_BY_ID[fault.fault].meaning._asdict()
             log.write(EventKind.FAULT_INTENT, fault.fault, **serialize_fault(fault), meaning=meaning, adopted=True)
+
+
+def detect_takeover(events: Sequence[Event], driver: DatabaseDriver, lost: Sequence[str], clock: TimeSource) -> bool:
+    """Return whether a surviving site may have been promoted. Its servers are asked if the journal may be incomplete.
+
+    A busy host may miss a poll. A wrong yes stops the lost sites' databases and leaves the cloud without a primary, so
+    an unknown role is polled again.
+    """
+
+    def may_survivor_be_primary() -> bool:
+        deadline_s = clock.monotonic() + SURVIVOR_ROLE_LIMIT_S
+        while True:
+            roles = collect_survivor_roles(driver.observe_services().values(), lost)
+            if NodeRole.PRIMARY in roles or NodeRole.UNKNOWN not in roles or clock.monotonic() > deadline_s:
+                return not roles <= {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}
+            clock.sleep(SURVIVOR_ROLE_INTERVAL_S)
+
+    return may_have_taken_over(events, may_survivor_be_primary)
 
 
 def heal_all_faults(

@@ -6,7 +6,6 @@ rejoin the lost sites, and count lost writes.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
@@ -17,28 +16,31 @@ from dr_drills.drills.baseline import BaselineClient, require_clean_baseline
 from dr_drills.drills.decisions import FailoverDecider
 from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.gates import describe_active_faults, require_no_findings
-from dr_drills.drills.healing import HEAL_ATTEMPTS, adopt_unrecorded_faults, heal_all_faults, lift_fences
+from dr_drills.drills.healing import (
+    HEAL_ATTEMPTS,
+    adopt_unrecorded_faults,
+    detect_takeover,
+    heal_all_faults,
+    lift_fences,
+)
 from dr_drills.drills.history import (
     STOP_GATE,
-    collect_survivor_roles,
     has_completed_hold_phase,
     has_made_changes,
     has_run_ended,
-    list_open_fences,
     list_unhealed_faults,
     may_have_promoted,
-    may_have_taken_over,
     should_skip_recovery,
 )
 from dr_drills.drills.injection import inject_faults
 from dr_drills.drills.loss_count import LossCounter
-from dr_drills.drills.monitor import SiteObservers, compute_check_interval, list_platform_findings
+from dr_drills.drills.monitor import SiteObservers, list_platform_findings
+from dr_drills.drills.rejoin import REJOIN_LIMIT_S, choose_rejoin_plans, wait_for_rejoin
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.run_errors import (
     build_baseline_error,
     build_fault_expired_error,
-    build_rejoin_error,
     build_unhealed_error,
     build_verdict_reason,
 )
@@ -58,15 +60,10 @@ from govcloud.errors import GovcloudError
 from govcloud.interrupts import act_or_undo, allow_interrupts
 from govcloud.parallel import call_parallel
 from govcloud.text import Text
-from topology.planning.cluster_state import NodeRole
 
 RECOVERY_BASELINE_S = 5.0
 HOLD_LIMIT_S = 180.0
-REJOIN_LIMIT_S = 300.0
 HANDOVER_CLEANUP_S = 5.0
-SURVIVOR_ROLE_LIMIT_S, SURVIVOR_ROLE_INTERVAL_S = 30.0, 0.5
-NON_DATABASE_FINDING = re.compile(r"S(?!0[1-5] )\d+ ")
-"""Matches the findings of all status rules except those on the roles and replication of database servers."""
 
 
 class RunController:
@@ -299,24 +296,10 @@ class RunController:
 
     def _heal_all(self, attempts: int = HEAL_ATTEMPTS) -> tuple[ActiveFault, ...]:
         environment, lost = self._environment, self._resolved.lost_sites
-        stopped = lost if may_have_taken_over(self._log.events, self._may_survivor_be_primary) else ()
+        stopped = lost if detect_takeover(self._log.events, environment.driver, lost, self._clock) else ()
         return heal_all_faults(
             self._log, environment.injector, environment.out_of_band, stopped, self._clock.sleep, attempts=attempts
         )
-
-    def _may_survivor_be_primary(self) -> bool:
-        """Return False only if all databases at the surviving sites are seen to be standbys.
-
-        A busy host may miss a poll. A wrong yes stops the lost sites' databases and leaves the cloud without a primary,
-        so an unknown role is polled again.
-        """
-        deadline_s = self._clock.monotonic() + SURVIVOR_ROLE_LIMIT_S
-        while True:
-            states = self._environment.driver.observe_services().values()
-            roles = collect_survivor_roles(states, self._resolved.lost_sites)
-            if NodeRole.PRIMARY in roles or NodeRole.UNKNOWN not in roles or self._clock.monotonic() > deadline_s:
-                return not roles <= {NodeRole.STANDBY, NodeRole.STANDBY_LEADER}
-            self._clock.sleep(SURVIVOR_ROLE_INTERVAL_S)
 
     def _rejoin(self, waiter: ClientWaiter) -> None:
         if self._resolved.ends_degraded:
@@ -325,38 +308,15 @@ class RunController:
             return
         if self._errors and self._resolved.scenario.is_recovery:  # The plan failed, so waiting would change nothing.
             return
-        began, plans = self._clock.monotonic(), self._choose_rejoin_plans()
+        began = self._clock.monotonic()
+        plans = choose_rejoin_plans(self._log, self._resolved, self._environment, is_cut_short=self._is_cut_short)
         with self._log.phase("rejoin"):
             self._try_plans(plans, only_phase="rejoin")
-            watches, advanced_s = self._environment.driver.watch_services(), self._clock.monotonic()
-            while findings := self._list_awaited_findings():
-                if [watch for watch in watches if watch.has_advanced()]:
-                    advanced_s = self._clock.monotonic()
-                if self._clock.monotonic() - advanced_s > REJOIN_LIMIT_S:
-                    raise build_rejoin_error(findings, REJOIN_LIMIT_S, suggest_next_step(self._log.events))
-                self._clock.sleep(compute_check_interval(self._clock.monotonic() - began))
+            wait_for_rejoin(self._log, self._resolved, self._environment, began)
             self._rejoin_s = round(self._clock.monotonic() - began, 3)
             if waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S):
                 self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
                 waiter.wait_until_healthy(0.0, REJOIN_LIMIT_S)  # Another interruption may have begun meanwhile.
-
-    def _choose_rejoin_plans(self) -> Sequence[PlanRequest]:
-        """Return the plans to run after the faults are undone.
-
-        These plans assume a failover, so a drill that ended early runs them only if a site is still fenced.
-        """
-        if not self._is_cut_short:
-            return self._resolved.afterwards
-        if not may_have_promoted(self._log.events):
-            lift_fences(self._log, self._environment.out_of_band)
-        return self._resolved.afterwards if list_open_fences(self._log.events) else ()
-
-    def _list_awaited_findings(self) -> list[str]:
-        """Return the `govcloud status` findings that must clear. A real recovery waits only for those it can fix."""
-        findings = list_platform_findings(self._environment.monitor.list_findings())
-        return [
-            line for line in findings if not (self._resolved.scenario.is_recovery and NON_DATABASE_FINDING.match(line))
-        ]
 
     def _roll_back(self, error: BaseException) -> None:
         """Undo the injected faults after an error, an interrupt or a stop condition. Later calls do nothing."""
