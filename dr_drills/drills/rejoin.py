@@ -6,14 +6,16 @@ import re
 from collections.abc import Sequence
 
 from dr_drills.drills.environment import RunEnvironment
-from dr_drills.drills.healing import lift_fences
-from dr_drills.drills.history import list_open_fences, may_have_promoted
+from dr_drills.drills.healing import detect_takeover, lift_fences
+from dr_drills.drills.history import has_completed_hold_phase, list_open_fences, may_have_promoted
 from dr_drills.drills.monitor import compute_check_interval, list_platform_findings
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_errors import build_rejoin_error
+from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
+from topology.planning.steps import PlanKind
 
 REJOIN_LIMIT_S = 300.0
 NON_DATABASE_FINDING = re.compile(r"S(?!0[1-5] )\d+ ")
@@ -25,13 +27,25 @@ def choose_rejoin_plans(
 ) -> Sequence[PlanRequest]:
     """Return the plans to run after the faults are undone.
 
-    These plans assume a failover, so a drill that ended early runs them only if a site is still fenced.
+    These plans assume a failover. A drill that ended early runs them only if a site is still fenced.
     """
     if not is_cut_short:
-        return resolved.afterwards
+        return () if _has_skipped_dr_failover(log.events, resolved, environment) else resolved.afterwards
     if not may_have_promoted(log.events):
         lift_fences(log, environment.out_of_band)
     return resolved.afterwards if list_open_fences(log.events) else ()
+
+
+def _has_skipped_dr_failover(events: Sequence[Event], resolved: ResolvedScenario, environment: RunEnvironment) -> bool:
+    """Return whether the drill was interrupted between its faults and never promoted the DR site as planned.
+
+    A failback would then be blocked if the first fault has moved the primary to the other active site.
+    """
+    return (
+        any(request.kind is PlanKind.CITY_FAILOVER for request in resolved.courses)
+        and not has_completed_hold_phase(events)
+        and not detect_takeover(events, environment.driver, resolved.lost_sites, environment.clock)
+    )
 
 
 def wait_for_rejoin(log: RunLog, resolved: ResolvedScenario, environment: RunEnvironment, began_s: float) -> None:

@@ -186,6 +186,21 @@ def test_break_glass_stops_the_city_only_if_the_dr_site_stays_silent(
     assert not cloud.in_force()
 
 
+@pytest.mark.parametrize("breaks_glass", [False, True])
+def test_run_killed_between_its_faults_does_not_fail_back(tmp_path: Path, *, breaks_glass: bool) -> None:
+    """The first fault moves the primary to the other active site, and the DR site is never promoted."""
+    cloud = SimulatedCloud.load(snapshot_run(tmp_path, CITY_LOST, "act")[0], DR)
+    cloud.sleep(60)
+    assert cloud.truth.primary_of_city() == "b"
+    with cloud.resume() as journal:
+        if breaks_glass:
+            journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
+        cloud.run_drill(CITY_LOST, journal)
+
+    assert not read_events(cloud.folder / RUN)[-1].data["reasons"]
+    assert not cloud.list_findings()
+
+
 def test_site_without_a_database_is_no_survivor(tmp_path: Path) -> None:
     """Its role is always unknown, which must not count as a possible primary."""
     (state,) = build_cloud(tmp_path, CITY_LOST).observe_services().values()
