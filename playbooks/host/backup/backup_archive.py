@@ -6,14 +6,11 @@ from collections.abc import Iterable, Sequence
 from itertools import pairwise
 from pathlib import Path
 
+from playbooks.host.wal_names import parse_segment
+
 BATCH = 64
 """How many WAL segments are sent in parallel; segments of one batch may arrive in any order."""
 HEX = "[0-9A-F]"
-
-
-def parse_segment_number(name: str) -> int:
-    """Return the sequence number in a WAL segment's file name, ignoring the timeline."""
-    return int(name[8:16], 16) << 8 | int(name[16:24], 16)
 
 
 def list_segments(archives: Iterable[Path], first: str, last: str) -> list[str]:
@@ -30,7 +27,7 @@ def list_last_batch(archives: Iterable[Path], last: str) -> list[str]:
 
     Only the timeline of `last` is searched. The segment just before the batch is included.
     """
-    first = max(0, parse_segment_number(last) - BATCH)
+    first = max(0, parse_segment(last) - BATCH)
     return list_segments(archives, f"{last[:8]}{first >> 8:08X}{first & 255:08X}", last)
 
 
@@ -40,6 +37,6 @@ def find_last_segment_before_gap(segments: Sequence[str]) -> str:
     Returns an empty string if there is no such segment.
     """
     for segment, following in pairwise(segments):
-        if parse_segment_number(following) != parse_segment_number(segment) + 1:
+        if parse_segment(following) != parse_segment(segment) + 1:
             return segment
     return segments[-1] if segments else ""

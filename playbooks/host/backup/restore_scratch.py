@@ -16,7 +16,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from playbooks.host.backup.backup_archive import find_last_segment_before_gap, list_last_batch, parse_segment_number
+from playbooks.host.backup.backup_archive import find_last_segment_before_gap, list_last_batch
 from playbooks.host.backup.restore_dump import dump
 from playbooks.host.backup.restore_process import (
     ENCRYPTION_CONFIG_DIR,
@@ -37,6 +37,7 @@ from playbooks.host.backup.restore_selection import (
 from playbooks.host.backup.restore_tables import STAGING, Server, literal, parse_forks, run_subcommand
 from playbooks.host.files import replace_text
 from playbooks.host.paths import PROGRAMS
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_segment
 
 ROOT = Path("/var/lib/pgbackrest/scratch")
 SETTINGS = Path("/etc/pgbackrest/pgbackrest.conf")
@@ -44,7 +45,6 @@ RESERVE = 1 << 30
 RESERVE_PERCENT = 6
 """The percentage of the volume that a temporary restored copy leaves free; the object store refuses uploads at 5%."""
 ARRIVAL_SECONDS = 60
-SEGMENT_BYTES = 16 << 20
 # What pg_dump --create would write, for a database of another name. Each item of a list setting is quoted again,
 # because SET ... FROM CURRENT stores the owner's text as it is.
 DEFINITION = """
@@ -151,7 +151,7 @@ def renew(name: str, seconds: str) -> dict[str, Any]:
 
 
 def locate_segment(name: str) -> int:
-    return parse_segment_number(name) * SEGMENT_BYTES
+    return parse_segment(name) * SEGMENT_BYTES
 
 
 def estimate_replay(data: Path, request: dict[str, Any]) -> dict[str, int]:

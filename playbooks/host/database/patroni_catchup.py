@@ -17,19 +17,11 @@ from playbooks.host.database.patroni_progress import PROC, find_recovery, is_rep
 from playbooks.host.database.patroni_rest import SETTINGS, PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_rewind import FAILED_MARKER, FETCH_PROGRAM, REWIND_MARKER, WEEK, was_interrupted
 from playbooks.host.database.patroni_tablespaces import LOCATIONS_QUERY, list_tablespace_leftovers, map_tablespaces
-from playbooks.host.database.patroni_wal import (
-    AS_POSTGRES,
-    SEGMENT_BYTES,
-    WalHistory,
-    are_writes_saved,
-    list_saved_tails,
-    parse_forks,
-    parse_lsn,
-    parse_segment,
-)
+from playbooks.host.database.patroni_wal import AS_POSTGRES, WalHistory, are_writes_saved, list_saved_tails
 from playbooks.host.files import exchange_paths
 from playbooks.host.paths import DATA, PROGRAMS, locate_program
 from playbooks.host.systemd import systemctl
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_forks, parse_lsn, parse_segment
 
 SPARE_DIR = DATA.with_name("catchup")
 """The directory for the new base backup when a standby is re-created; after the swap it holds the old data."""
@@ -181,7 +173,8 @@ class Upstream:
         self.ask("SELECT pg_logical_emit_message(false, 'govcloud', 'catchup') WHERE NOT pg_is_in_recovery()")
 
     def oldest(self) -> int:
-        return parse_segment(self.ask("SELECT min(right(name, 16)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'"))
+        query = "SELECT name FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$' ORDER BY right(name, 16) LIMIT 1"
+        return parse_segment(self.ask(query))
 
     def history(self) -> WalHistory:
         """Return the upstream's WAL history. Raises Refused unless it contains all WAL of this standby."""

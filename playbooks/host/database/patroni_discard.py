@@ -25,15 +25,13 @@ from playbooks.host.database.patroni_wal import (
     ALONE_FOLDER,
     LOSSLESS_FOLDER,
     SAVED_MARKER,
-    SEGMENT_BYTES,
     WalHistory,
     are_writes_saved,
-    parse_forks,
-    parse_lsn,
 )
 from playbooks.host.files import replace_file, replace_text, set_marker
 from playbooks.host.paths import DATA, METRICS_FOLDER, PROGRAMS
 from playbooks.host.systemd import systemctl
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_forks, parse_lsn
 
 FOLDER = SAVED_MARKER.parent
 REFUSED_MARKER = FOLDER / ".refused"

@@ -22,10 +22,10 @@ from playbooks.host.backup.restore_replay import AS_POSTGRES, find_replayed_segm
 from playbooks.host.database.patroni_catchup import RESERVE, find_recovery_segment, run, sql
 from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_rewind import REWIND_MARKER
-from playbooks.host.database.patroni_wal import SEGMENT_BYTES, parse_lsn, parse_segment
 from playbooks.host.etcd import encode_base64, query_member
 from playbooks.host.paths import ARCHIVE_QUEUE, DATA, TLS
 from playbooks.host.systemd import systemctl
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_lsn, parse_segment
 
 FOLDER = DATA.with_name("restore")
 COPY, RESULT, LOG = FOLDER / "data", FOLDER / "result.json", FOLDER / "log"

@@ -26,7 +26,8 @@ from playbooks.host.database.patroni_leadership import (
     LeaderCandidate,
     is_successor,
 )
-from playbooks.host.database.patroni_wal import has_wal_up_to, parse_lsn
+from playbooks.host.database.patroni_wal import has_wal_up_to
+from playbooks.host.wal_names import parse_lsn
 
 STANDBY_POSITIONS = """SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0',
 (SELECT latest_end_lsn - '0/0' FROM pg_stat_wal_receiver WHERE status = 'streaming'),

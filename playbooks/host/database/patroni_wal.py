@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from playbooks.host.paths import DATA, PROGRAMS
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_lsn
 
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups") if not os.geteuid() else ()
-SEGMENT_BYTES = 16 << 20
 PAGE_BYTES = 8192
 SAVED_MARKER = DATA.parents[1] / "diverged/.saved"
 """Written after diverged writes were saved: the new primary's history, and where the saved WAL ends."""
@@ -67,19 +67,6 @@ class WalHistory:
             (entry for entry, end in self.forks.items() if segment < end // SEGMENT_BYTES), default=self.timeline
         )
         return f"{timeline:08X}{segment >> 8:08X}{segment & 255:08X}"
-
-
-def parse_lsn(lsn: str) -> int:
-    high, low = lsn.split("/")
-    return int(high, 16) << 32 | int(low, 16)
-
-
-def parse_segment(file: str) -> int:
-    return int(file[-16:-8], 16) << 8 | int(file[-8:], 16)
-
-
-def parse_forks(history: str) -> dict[int, int]:
-    return {int(command): parse_lsn(lsn) for command, lsn in re.findall(r"^(\d+)\s+(\w+/\w+)", history, re.MULTILINE)}
 
 
 def has_wal_up_to(data: Path, end: int, position: int) -> bool:

@@ -8,13 +8,8 @@ import pytest
 
 from playbooks.host.database import patroni_catchup, patroni_discard
 from playbooks.host.database.patroni_catchup import compute_slot_limit_mb
-from playbooks.host.database.patroni_wal import (
-    ALONE_FOLDER,
-    SEGMENT_BYTES,
-    WalHistory,
-    parse_forks,
-    parse_segment,
-)
+from playbooks.host.database.patroni_wal import ALONE_FOLDER, WalHistory
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_forks, parse_segment
 
 FORK = 5 * SEGMENT_BYTES + 16
 UPSTREAM = WalHistory("7", 3, 300 * SEGMENT_BYTES, parse_forks("1\t0/5000010\tno target\n\n2\t0/9000000\tno target\n"))

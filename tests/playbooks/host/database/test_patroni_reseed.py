@@ -9,8 +9,9 @@ import signal
 import pytest
 
 from dr_drills.failover.hosts.postgresql import build_script_command
-from playbooks.host.database.patroni_wal import LOSSLESS_FOLDER, parse_forks
+from playbooks.host.database.patroni_wal import LOSSLESS_FOLDER
 from playbooks.host.paths import PROGRAMS
+from playbooks.host.wal_names import parse_forks
 from tests.playbooks.host.database.database_host import (
     Instance,
     check_as_postgres,

@@ -6,7 +6,8 @@ import sys
 
 import pytest
 
-from playbooks.host.database.patroni_wal import PAGE_BYTES, SEGMENT_BYTES, WalHistory, has_wal_up_to
+from playbooks.host.database.patroni_wal import PAGE_BYTES, WalHistory, has_wal_up_to
+from playbooks.host.wal_names import SEGMENT_BYTES
 
 
 @pytest.mark.parametrize(
