@@ -18,6 +18,7 @@ from threading import Lock, Thread
 from playbooks.host.backup.backup_archive import BATCH
 from playbooks.host.files import replace_file, replace_text
 from playbooks.host.paths import ARCHIVE_QUEUE
+from playbooks.host.wal_names import SEGMENT_BYTES, parse_forks, parse_segment
 
 SETTINGS = Path("/etc/pgbackrest")
 WORK = Path("/run/govcloud-archive")
@@ -108,7 +109,22 @@ def push_batch(files: Sequence[Path], data: Path, processes: int, options: Seque
     return {file: codes.get(file.name, 1) for file in files}
 
 
-def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: WalLossCounters) -> bool:
+def is_superseded(file: Path, data: Path) -> bool:
+    """Return whether a WAL file is the end of a timeline, which a restore reads from the next timeline instead.
+
+    Each server has its own version of such a file. A standby archives its version if it is promoted before it has
+    removed the file. `data` is the server's data directory.
+    """
+    if file.suffix:
+        return file.suffix == ".partial"
+    newest = max(data.glob("pg_wal/*.history"), default=None)
+    end = parse_forks(newest.read_text()).get(int(file.name[:8], 16)) if newest else None
+    return end is not None and parse_segment(file.name) >= end // SEGMENT_BYTES
+
+
+def send_oldest_batch(
+    folder: Path, data: Path, send: Callable[[Sequence[Path]], dict[Path, int]], losses: WalLossCounters
+) -> bool:
     """Send the oldest batch of WAL files in a queue; return whether all of these files left the queue.
 
     A file that the repository already has with different content is set aside, because it could never be sent.
@@ -120,8 +136,7 @@ def send_oldest_batch(folder: Path, send: Callable[[Sequence[Path]], dict[Path, 
     codes = send(files) if files else {}
     for file, code in codes.items():
         with suppress(FileNotFoundError):  # dropped meanwhile
-            # Two promotions from one timeline each archive its last segment as `.partial`, which no restore reads.
-            if code == CONFLICT and file.suffix != ".partial":
+            if code == CONFLICT and not is_superseded(file, data):
                 file.rename(file.with_name(f"conflict-{file.name}"))
                 losses.record(folder.name, "conflict")
                 print(
@@ -171,7 +186,7 @@ def keep_sending(folder: Path, processes: int, losses: WalLossCounters) -> None:
     data = Path((SETTINGS / "pgbackrest.conf").read_text().partition("\npg1-path=")[2].splitlines()[0])
     send = partial(push_batch, data=data, processes=processes, options=options)
     while True:
-        if not send_oldest_batch(folder, send, losses):
+        if not send_oldest_batch(folder, data, send, losses):
             time.sleep(2)
         elif len(list_queued(folder)) < BATCH:
             time.sleep(0.5)

@@ -48,10 +48,10 @@ def test_unreachable_repository_blocks_only_its_own_queue(queue: Path, losses: W
     """The other one gets everything, in order; status sees which one waits."""
     sent = []
 
-    assert not send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, 103), losses)
+    assert not send_oldest_batch(queue / "far", queue, lambda files: dict.fromkeys(files, 103), losses)
     for _ in range(2):
         assert send_oldest_batch(
-            queue / "near", lambda files: sent.append([f.name for f in files]) or dict.fromkeys(files, 0), losses
+            queue / "near", queue, lambda files: sent.append([f.name for f in files]) or dict.fromkeys(files, 0), losses
         )
 
     assert sent == [NAMES[:1], NAMES[1:]]
@@ -67,22 +67,39 @@ def test_unreachable_repository_blocks_only_its_own_queue(queue: Path, losses: W
 
 def test_conflicting_file_is_kept_and_counted(queue: Path, losses: WalLossCounters) -> None:
     """Two histories may have used the same name."""
-    assert send_oldest_batch(queue / "far", lambda files: dict.fromkeys(files, CONFLICT), losses)
+    assert send_oldest_batch(queue / "far", queue, lambda files: dict.fromkeys(files, CONFLICT), losses)
 
     assert sorted(file.name for file in (queue / "far").iterdir()) == [*NAMES[1:], f"conflict-{NAMES[0]}"]
     assert read_losses(queue) == {("far", "conflict")}
 
 
-def test_conflicting_partial_segment_is_not_a_loss(queue: Path, losses: WalLossCounters) -> None:
-    """Both servers that were promoted from one timeline archive it."""
-    folder = queue / "third"
+@pytest.mark.parametrize(
+    ("name", "is_lost"),
+    [
+        ("00000005000000000000000E", True),
+        ("00000005000000000000000F", False),
+        ("000000050000000000000010", False),
+        ("000000060000000000000043", True),
+        ("000000070000000000000044", True),
+        ("000000070000000000000045.partial", False),
+        ("00000006.history", True),
+    ],
+)
+def test_conflict_is_a_loss_only_if_a_restore_reads_the_file(
+    tmp_path: Path, losses: WalLossCounters, name: str, *, is_lost: bool
+) -> None:
+    """After a failback, the new primary archives its own version of the segment in which the old primary was lost."""
+    folder, wal = tmp_path / "far", tmp_path / "data/pg_wal"
     folder.mkdir()
-    (folder / f"{NAMES[1]}.partial").touch()
+    wal.mkdir(parents=True)
+    (folder / name).touch()
+    (wal / "00000006.history").write_text("5\t0/F1294E0\tno recovery target specified\n")
+    (wal / "00000007.history").write_text("5\t0/F1294E0\tno recovery target specified\n\n6\t0/440000A0\tpromoted\n")
 
-    assert send_oldest_batch(folder, lambda files: dict.fromkeys(files, CONFLICT), losses)
+    assert send_oldest_batch(folder, wal.parent, lambda files: dict.fromkeys(files, CONFLICT), losses)
 
-    assert not list(folder.iterdir())
-    assert all(line.endswith(" 0") for line in losses.format_metrics("third").splitlines())
+    assert [file.name for file in folder.iterdir()] == [f"conflict-{name}"] * is_lost
+    assert read_losses(folder) == ({("far", "conflict")} if is_lost else set())
 
 
 @pytest.mark.parametrize(
@@ -115,8 +132,9 @@ def test_batch_reaches_a_real_repository_file_by_file() -> None:
         send = f"""
 from playbooks.host.backup import archive_sender as sender
 sender.WORK = Path("{site.folder}/work")
-push = lambda files: sender.push_batch(files, Path("{site.data}"), 2, ["--stanza=db"])
-result = sender.send_oldest_batch(Path("{queue}"), push, sender.WalLossCounters(Path("{site.folder}/losses.json")))
+data, losses = Path("{site.data}"), sender.WalLossCounters(Path("{site.folder}/losses.json"))
+push = lambda files: sender.push_batch(files, data, 2, ["--stanza=db"])
+result = sender.send_oldest_batch(Path("{queue}"), data, push, losses)
 """
         site.repository.chmod(0)
         assert site.python(send, as_root=True) is False
