@@ -98,10 +98,11 @@ def test_recover_handles_a_lost_site_and_its_return(small_city: DeployedCity) ->
 
 
 @pytest.mark.city
-def test_losing_one_of_two_links_goes_unnoticed(demo_city: DeployedCity) -> None:
+@pytest.mark.parametrize("scenario", ["dr-isolated", "one-line-cut"])
+def test_losing_a_redundant_link_goes_unnoticed(demo_city: DeployedCity, scenario: str) -> None:
     """The test clients lose no row."""
     before = snapshot_lab(demo_city.layout)
-    drill = run_drill(demo_city, "one-line-cut")
+    drill = run_drill(demo_city, scenario)
 
     assert drill["rows"]["lost"] == 0
     assert diff_snapshots(before, snapshot_lab(demo_city.layout)) == []

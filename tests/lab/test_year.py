@@ -15,7 +15,7 @@ from health.probes import etcd
 from health.probes.database import DatabaseLogin, query_row
 from health.probes.http_client import ProbeClient
 from tests.lab import test_restore
-from tests.lab.serve.deployed_city import deployed
+from tests.lab.serve.deployed_city import DeployedCity, deployed
 from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.serve.year import SECONDS, YEAR, YearCity
 from tests.lab.single_site import LAB
@@ -32,9 +32,15 @@ PORTS = {
 }
 
 
+def shrink_object_store(city: DeployedCity) -> None:
+    """The replication between three servers occupies two cores for half a minute after every site loss."""
+    with city.edit() as data:
+        del data["services"]["files"]["placement"]["south"]
+
+
 @pytest.fixture(scope="module")
 def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[YearCity]:
-    with deployed(YearCity(tmp_path_factory.mktemp("year"), YEAR)) as made:
+    with deployed(YearCity(tmp_path_factory.mktemp("year"), YEAR), shrink_object_store) as made:
         yield made
 
 
@@ -254,7 +260,11 @@ MONTHS = (
     new_image,
     daily_backups_and_no_time_source,
 )
-DRILLS = ("site-network-loss-fast", "switchover-and-back", "clock-step", "primary-crash", "dr-isolated", "one-line-cut")
+DRILLS = (
+    ("site-network-loss-fast", "switchover-and-back", "clock-step"),
+    ("primary-crash", "frozen-primary", "one-line-cut"),
+)
+"""`dr-isolated` runs in test_drills.py: here, the comparison of a year's objects afterwards starves the test clients."""
 
 
 def end_of_month(city: YearCity, month: int) -> None:
@@ -268,7 +278,7 @@ def end_of_month(city: YearCity, month: int) -> None:
         assert min(left) >= 59
     else:
         assert city.run_timer()["verify"] is None, "nothing was due"
-    for scenario in DRILLS[month % 2 * 3 :][:3]:
+    for scenario in DRILLS[month % 2]:
         city.drill(scenario)
 
 
