@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import json
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -32,7 +33,7 @@ logger = logging.getLogger("patroni.guard")
 
 
 class LeaderGuard:
-    """Wraps the etcd client, the promotion and the re-creation of `ha`, which is Patroni's high-availability loop."""
+    """Wraps the etcd client, promotion, rewind and re-creation of `ha`, which is Patroni's high-availability loop."""
 
     def __init__(self, ha: Any) -> None:
         self._ha, self._client, self._prefix = ha, ha.dcs._client, ha.dcs.client_path("")  # noqa: SLF001 - no public access
@@ -43,6 +44,7 @@ class LeaderGuard:
         self._prepare_promotion = ha.process_sync_replication_prepromote
         ha.process_sync_replication_prepromote = self.prepare_promotion
         self._reinitialize, ha._do_reinitialize = ha._do_reinitialize, self.reinitialize  # noqa: SLF001 - as above
+        self._rewind, ha._rewind.pg_rewind = ha._rewind.pg_rewind, self.rewind  # noqa: SLF001 - as above
         self._watch = RevertWatch(ha, self._read_candidate)
 
     def call_rpc(self, method: str, fields: Message, retry: Any = None) -> Any:
@@ -101,7 +103,21 @@ class LeaderGuard:
             except Refused as why:
                 logger.warning("This node was not re-created: %s. Fix that, or move %s aside.", why, self._data)
                 return False
-        return self._reinitialize(cluster, *arguments)
+        return self._copy_data(self._reinitialize, cluster, *arguments)
+
+    def rewind(self, login: dict[str, Any]) -> Any:
+        return self._copy_data(self._rewind, login)
+
+    def _copy_data(self, copy: Callable[..., Any], *arguments: Any) -> Any:
+        """Copy data from another server, and make Patroni write `patroni.dynamic.json` again in its next cycle.
+
+        The copy brings the source's file, and Patroni refills an empty etcd from it. With the settings of the active
+        sites, a DR standby would promote itself, so the boot guard would not let it start.
+        """
+        try:
+            return copy(*arguments)
+        finally:
+            self._ha.patroni.config._cache_needs_saving = True  # noqa: SLF001 - no public access
 
     def _record_promotion(self, retry: Any) -> Promotion | None:
         promotion = self._read_candidate().plan_promotion(self._find_newest_timeline())

@@ -80,6 +80,30 @@ def test_forced_failover_skips_the_missed_timeline_and_its_writes_are_saved(etcd
         assert count_saved_rows(new) == 100
 
 
+@pytest.mark.parametrize("way", ["rewind", "reinitialize"])
+def test_node_keeps_its_own_cluster_settings_after_copying_data(etcd_port, way) -> None:
+    """The source of a DR standby belongs to another cluster, and only the DR cluster's settings keep it a standby."""
+    with patroni_pair(etcd_port) as (source, node):
+        settings = node.server.data / "patroni.dynamic.json"
+        if way == "rewind":
+            miss_promotion(source, node)
+            source.wait_for(lambda: source.passes("replica"))
+            time.sleep(2)
+            httpx.post(f"http://127.0.0.1:{source.api_port}/failover", json={"candidate": "a"}, timeout=60)
+            source.wait_for(lambda: source.holds("timeline_id = 3 FROM pg_control_checkpoint()"))
+        own = json.loads(settings.read_text())
+        (source.server.data / settings.name).write_text('{"ttl": 99}')
+        (source.server.data / "copied").touch()
+
+        if way == "rewind":
+            node.start()
+        else:
+            httpx.post(f"http://127.0.0.1:{node.api_port}/reinitialize", json={"force": True}, timeout=60)
+
+        node.wait_for(lambda: (node.server.data / "copied").exists() and node.holds(STREAMS))
+        node.wait_for(lambda: json.loads(settings.read_text()) == own)
+
+
 def test_rewind_saves_the_writes_that_an_unguarded_patroni_discards(etcd_port) -> None:
     """This is the negative control for the leader guard, and shows that the rewind does not depend on that guard."""
     with patroni_pair(etcd_port, is_guarded=False) as (old, new):
