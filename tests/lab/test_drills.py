@@ -99,7 +99,7 @@ def test_recover_handles_a_lost_site_and_its_return(small_city: DeployedCity) ->
 
 @pytest.mark.city
 @pytest.mark.parametrize("scenario", ["dr-isolated", "one-line-cut"])
-def test_losing_a_redundant_link_goes_unnoticed(demo_city: DeployedCity, scenario: str) -> None:
+def test_cut_links_go_unnoticed(demo_city: DeployedCity, scenario: str) -> None:
     """The test clients lose no row."""
     before = snapshot_lab(demo_city.layout)
     drill = run_drill(demo_city, scenario)

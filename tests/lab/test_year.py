@@ -33,7 +33,7 @@ PORTS = {
 
 
 def shrink_object_store(city: DeployedCity) -> None:
-    """The replication between three servers occupies two cores for half a minute after every site loss."""
+    """The replication between three servers occupies two cores for half a minute after a site was cut off."""
     with city.edit() as data:
         del data["services"]["files"]["placement"]["south"]
 

@@ -34,6 +34,13 @@ def miss_promotion(old, new):
     old.signal_server(signal.SIGCONT)
 
 
+def force_failover(old):
+    old.wait_for(lambda: old.passes("replica"))
+    time.sleep(2)
+    httpx.post(f"http://127.0.0.1:{old.api_port}/failover", json={"candidate": "a"}, timeout=60)
+    old.wait_for(lambda: old.holds("timeline_id = 3 FROM pg_control_checkpoint()"))
+
+
 def count_saved_rows(node):
     (copy,) = node.list_copies()
     assert json.loads((copy / "diverged.json").read_text())["transactions"] >= 1
@@ -68,10 +75,7 @@ def test_forced_failover_skips_the_missed_timeline_and_its_writes_are_saved(etcd
     """With the same timeline number, Patroni would never rewind the returning node."""
     with patroni_pair(etcd_port) as (old, new):
         miss_promotion(old, new)
-        old.wait_for(lambda: old.passes("replica"))
-        time.sleep(2)
-        httpx.post(f"http://127.0.0.1:{old.api_port}/failover", json={"candidate": "a"}, timeout=60)
-        old.wait_for(lambda: old.holds("timeline_id = 3 FROM pg_control_checkpoint()"))
+        force_failover(old)
 
         new.start()
 
@@ -87,10 +91,7 @@ def test_node_keeps_its_own_cluster_settings_after_copying_data(etcd_port, way) 
         settings = node.server.data / "patroni.dynamic.json"
         if way == "rewind":
             miss_promotion(source, node)
-            source.wait_for(lambda: source.passes("replica"))
-            time.sleep(2)
-            httpx.post(f"http://127.0.0.1:{source.api_port}/failover", json={"candidate": "a"}, timeout=60)
-            source.wait_for(lambda: source.holds("timeline_id = 3 FROM pg_control_checkpoint()"))
+            force_failover(source)
         own = json.loads(settings.read_text())
         (source.server.data / settings.name).write_text('{"ttl": 99}')
         (source.server.data / "copied").touch()
