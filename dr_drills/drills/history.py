@@ -9,7 +9,7 @@ from dr_drills.drills.resolution import TAKEOVER_PLANS
 from dr_drills.evidence.journal.event import Event, EventKind, find_outage_start_event
 from dr_drills.evidence.phases import PHASES
 from dr_drills.faults.active_fault import ActiveFault
-from topology.planning.cluster_state import ClusterState, NodeRole
+from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, Tristate
 
 TAKEOVER_RULES = frozenset({"promote-dr", "force-store", "take-lease"})
 """IDs of the plan steps that hand the primary role to another site. After one, a lost site must not accept writes."""
@@ -150,5 +150,18 @@ def may_have_taken_over(events: Sequence[Event], may_be_primary: Callable[[], bo
 
 
 def collect_survivor_roles(states: Iterable[ClusterState], lost: Collection[str]) -> set[NodeRole]:
-    """Return the roles of the databases outside the lost sites. A site without a server of a service has no role."""
-    return {state.nodes[site].role for state in states for site in state.database_sites if site not in lost}
+    """Return the roles of the databases outside the lost sites that a plan could have promoted.
+
+    A site without a server of a service has no role. An elected site is left out: the lost sites will follow it.
+    """
+    return {
+        state.nodes[site].role
+        for state in states
+        for site in state.database_sites
+        if site not in lost and not _is_elected(state, site)
+    }
+
+
+def _is_elected(state: ClusterState, site: str) -> bool:
+    """Return whether the site holds the leader lease by a quorum of the original members."""
+    return state.holder == site and state.quorum is Tristate.YES and state.forced == NO_SITE

@@ -38,7 +38,7 @@ from tests.dr_drills.drills.simulated_cloud import (
 )
 from tests.topology.planning.sites import DR
 from tests.topology.planning.walks import check_invariants
-from topology.planning.cluster_state import NodeRole
+from topology.planning.cluster_state import NodeRole, Tristate
 
 SCRIPTS = {script.scenario.scenario: script for script in (BY_LEASE, FAST, CITY_LOST, THERE_AND_BACK)}
 KILLED = 9
@@ -187,15 +187,18 @@ def test_break_glass_stops_the_city_only_if_the_dr_site_stays_silent(
 
 
 @pytest.mark.parametrize("breaks_glass", [False, True])
-def test_run_killed_between_its_faults_does_not_fail_back(tmp_path: Path, *, breaks_glass: bool) -> None:
-    """The first fault moves the primary to the other active site, and the DR site is never promoted."""
-    cloud = SimulatedCloud.load(snapshot_run(tmp_path, CITY_LOST, "act")[0], DR)
+@pytest.mark.parametrize(("script", "site"), [(CITY_LOST, DR), (SURVIVOR, "b")], ids=["city lost", "survivor"])
+def test_run_killed_between_its_faults_only_heals(
+    tmp_path: Path, script: ResolvedScenario, site: str, *, breaks_glass: bool
+) -> None:
+    """The first fault moves the primary to the other active site by lease, which is no takeover."""
+    cloud = SimulatedCloud.load(snapshot_run(tmp_path, script, "act")[0], site)
     cloud.sleep(60)
     assert cloud.truth.primary_of_city() == "b"
     with cloud.resume() as journal:
         if breaks_glass:
             journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
-        cloud.run_drill(CITY_LOST, journal)
+        cloud.run_drill(script, journal)
 
     assert not read_events(cloud.folder / RUN)[-1].data["reasons"]
     assert not cloud.list_findings()
@@ -208,6 +211,14 @@ def test_site_without_a_database_is_no_survivor(tmp_path: Path) -> None:
 
     assert collect_survivor_roles([state], state.city) == {NodeRole.UNKNOWN}
     assert not collect_survivor_roles([replace(state, dr="")], state.city)
+
+
+@pytest.mark.parametrize("change", [{"forced": "a"}, {"quorum": Tristate.UNKNOWN}, {"holder": "b"}], ids=str)
+def test_primary_may_have_taken_over_unless_a_quorum_elected_it(tmp_path: Path, change: dict) -> None:
+    (state,) = build_cloud(tmp_path, SURVIVOR).observe_services().values()
+
+    assert not collect_survivor_roles([state], ("b", DR))
+    assert collect_survivor_roles([replace(state, **change)], ("b", DR)) == {NodeRole.PRIMARY}
 
 
 @pytest.mark.parametrize("moment", ["event", "act"])
