@@ -7,14 +7,15 @@ from collections.abc import Sequence
 
 from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.healing import detect_takeover, lift_fences
-from dr_drills.drills.history import has_completed_hold_phase, list_open_fences, may_have_promoted
+from dr_drills.drills.history import list_open_fences, may_have_promoted
 from dr_drills.drills.monitor import compute_check_interval, list_platform_findings
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_errors import build_rejoin_error
-from dr_drills.evidence.journal.event import Event
+from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
+from topology.planning.cluster_state import ClusterSide, Tristate
 from topology.planning.steps import PlanKind
 
 REJOIN_LIMIT_S = 300.0
@@ -39,12 +40,18 @@ def choose_rejoin_plans(
 def _has_skipped_dr_failover(events: Sequence[Event], resolved: ResolvedScenario, environment: RunEnvironment) -> bool:
     """Return whether the drill was interrupted between its faults and never promoted the DR site as planned.
 
-    A failback would then be blocked if the first fault has moved the primary to the other active site.
+    A failback would then be blocked if the first fault has moved the primary to the other active site. The DR site is
+    also a standby in the middle of a failback, which must continue. An incomplete journal may not show that failback,
+    but the cloud's state does.
     """
     return (
         any(request.kind is PlanKind.CITY_FAILOVER for request in resolved.courses)
-        and not has_completed_hold_phase(events)
+        and not any(event.kind == EventKind.STEP_INTENT for event in events)
         and not detect_takeover(events, environment.driver, resolved.lost_sites, environment.clock)
+        and not any(
+            state.route is ClusterSide.DR or state.following(ClusterSide.CITY) is Tristate.YES
+            for state in environment.driver.observe_services().values()
+        )
     )
 
 

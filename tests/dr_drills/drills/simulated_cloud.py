@@ -20,7 +20,8 @@ from dr_drills.evidence.approvals.approval import Approval, VerifiedApproval
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from dr_drills.evidence.journal.clock import JournalClock
 from dr_drills.evidence.journal.event import Event
-from dr_drills.evidence.journal.file import Journal
+from dr_drills.evidence.journal.file import HEAD, Journal, read_events
+from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.failover.detection.site_loss import ObserverReport
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.progress import ProgressWatch
@@ -318,3 +319,15 @@ def run_with_hook(cloud: SimulatedCloud, resolved: ResolvedScenario, moment: str
         cloud.after_act = happened
     with cloud.begin(resolved) as journal:
         cloud.run_drill(resolved, journal, happened if moment == "event" else lambda _: None)
+
+
+def kinds(folder: Path) -> list[str]:
+    return [f"{event.kind} {event.data.get('phase', '')}".strip() for event in read_events(folder / RUN)]
+
+
+def truncate_journal(run: Path, faults: int) -> None:
+    """Truncate a run's journal after its first faults and remove its head, like a replica that fell behind."""
+    lines = (run / JOURNAL).read_bytes().splitlines(keepends=True)
+    meant = [at for at, line in enumerate(lines) if b'"fault-intent"' in line]
+    (run / JOURNAL).write_bytes(b"".join(lines[: meant[faults] if faults < len(meant) else meant[-1] + 1]))
+    (run / HEAD).unlink()

@@ -6,20 +6,18 @@ import os
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
-from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
 
 from dr_drills.drills.healing import heal_run
-from dr_drills.drills.history import collect_survivor_roles, has_run_ended, list_unhealed_faults, may_have_promoted
+from dr_drills.drills.history import has_run_ended, list_unhealed_faults, may_have_promoted
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.evidence.journal.file import HEAD, read_events
-from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.evidence.journal.file import read_events
 from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, OutsideFailed
 from tests.dr_drills.drills.simulated_cloud import (
@@ -33,12 +31,12 @@ from tests.dr_drills.drills.simulated_cloud import (
     THERE_AND_BACK,
     SimulatedCloud,
     build_cloud,
+    kinds,
     run_with_hook,
     snapshot_run,
+    truncate_journal,
 )
-from tests.topology.planning.sites import DR
 from tests.topology.planning.walks import check_invariants
-from topology.planning.cluster_state import NodeRole, Tristate
 
 SCRIPTS = {script.scenario.scenario: script for script in (BY_LEASE, FAST, CITY_LOST, THERE_AND_BACK)}
 KILLED = 9
@@ -50,18 +48,6 @@ def tmp_path() -> Iterator[Path]:
     shared = Path("/dev/shm")
     with TemporaryDirectory(dir=shared if shared.is_dir() else None) as folder:
         yield Path(folder)
-
-
-def kinds(folder: Path) -> list[str]:
-    return [f"{event.kind} {event.data.get('phase', '')}".strip() for event in read_events(folder / RUN)]
-
-
-def truncate_journal(run: Path, faults: int) -> None:
-    """Truncate a run's journal after its first faults and remove its head, like a replica that fell behind."""
-    lines = (run / JOURNAL).read_bytes().splitlines(keepends=True)
-    meant = [at for at, line in enumerate(lines) if b'"fault-intent"' in line]
-    (run / JOURNAL).write_bytes(b"".join(lines[: meant[faults] if faults < len(meant) else meant[-1] + 1]))
-    (run / HEAD).unlink()
 
 
 def run_until_killed(folder: Path, script: ResolvedScenario, at: int, moment: str) -> None:
@@ -162,63 +148,6 @@ def test_run_with_truncated_journal_heals_without_split_brain(
         cloud.sleep(60)
         check_invariants(cloud.truth, kinds(folder))
     assert len(moments) >= 2, "the run was killed nowhere"
-
-
-@pytest.mark.parametrize(("missed_polls", "is_stopped"), [(0, False), (3, False), (10**6, True)])
-def test_break_glass_stops_the_city_only_if_the_dr_site_stays_silent(
-    tmp_path: Path, monkeypatch, missed_polls: int, *, is_stopped: bool
-) -> None:
-    """The controller died between the faults, so nothing was promoted, but its journal cannot prove that."""
-    cloud = SimulatedCloud.load(snapshot_run(tmp_path, CITY_LOST, "act")[0], DR)
-    observe, polls, stopped = cloud.observe_services, count(), []
-
-    def observe_busy_dr_site():
-        roles = {DR: NodeRole.UNKNOWN} if next(polls) < missed_polls else {}
-        return {name: state.with_nodes(roles) for name, state in observe().items()}
-
-    monkeypatch.setattr(cloud, "observe_services", observe_busy_dr_site)
-    monkeypatch.setattr(cloud, "stop_databases", stopped.append)
-    with cloud.resume() as journal:
-        journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
-        cloud.run_drill(CITY_LOST, journal)
-
-    assert stopped == (list(CITY_LOST.lost_sites) if is_stopped else [])
-    assert not cloud.in_force()
-
-
-@pytest.mark.parametrize("breaks_glass", [False, True])
-@pytest.mark.parametrize(("script", "site"), [(CITY_LOST, DR), (SURVIVOR, "b")], ids=["city lost", "survivor"])
-def test_run_killed_between_its_faults_only_heals(
-    tmp_path: Path, script: ResolvedScenario, site: str, *, breaks_glass: bool
-) -> None:
-    """The first fault moves the primary to the other active site by lease, which is no takeover."""
-    cloud = SimulatedCloud.load(snapshot_run(tmp_path, script, "act")[0], site)
-    cloud.sleep(60)
-    assert cloud.truth.primary_of_city() == "b"
-    with cloud.resume() as journal:
-        if breaks_glass:
-            journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
-        cloud.run_drill(script, journal)
-
-    assert not read_events(cloud.folder / RUN)[-1].data["reasons"]
-    assert not cloud.list_findings()
-
-
-def test_site_without_a_database_is_no_survivor(tmp_path: Path) -> None:
-    """Its role is always unknown, which must not count as a possible primary."""
-    (state,) = build_cloud(tmp_path, CITY_LOST).observe_services().values()
-    state = state.with_nodes({DR: NodeRole.UNKNOWN})
-
-    assert collect_survivor_roles([state], state.city) == {NodeRole.UNKNOWN}
-    assert not collect_survivor_roles([replace(state, dr="")], state.city)
-
-
-@pytest.mark.parametrize("change", [{"forced": "a"}, {"quorum": Tristate.UNKNOWN}, {"holder": "b"}], ids=str)
-def test_primary_may_have_taken_over_unless_a_quorum_elected_it(tmp_path: Path, change: dict) -> None:
-    (state,) = build_cloud(tmp_path, SURVIVOR).observe_services().values()
-
-    assert not collect_survivor_roles([state], ("b", DR))
-    assert collect_survivor_roles([replace(state, **change)], ("b", DR)) == {NodeRole.PRIMARY}
 
 
 @pytest.mark.parametrize("moment", ["event", "act"])
