@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 import tempfile
@@ -22,9 +23,9 @@ SETS = 11
 """The town's sets of equal servers: one more than the server groups that Nova allows a project by default."""
 
 
-def keys(memory: Path) -> list[Path]:
-    """Return the private keys that lie there in clear."""
-    return [path for path in memory.rglob("*.key") if path.is_file()]
+def keys(memory: Path) -> list[str]:
+    """Return the names of the unencrypted private keys. Unlike `rglob`, `os.walk` skips a directory being deleted."""
+    return [name for _, _, names in os.walk(memory) for name in names if name.endswith(".key")]
 
 
 def test_cloud_is_built_its_host_configured_and_nothing_left(stock: StockSite, tmp_path: Path) -> None:
