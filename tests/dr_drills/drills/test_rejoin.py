@@ -107,6 +107,7 @@ def test_site_without_a_database_is_no_survivor(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("change", [{"forced": "a"}, {"quorum": Tristate.UNKNOWN}, {"holder": "b"}], ids=str)
 def test_primary_may_have_taken_over_unless_a_quorum_elected_it(tmp_path: Path, change: dict) -> None:
+    """A forced etcd, an unknown quorum or another lease holder each leaves a takeover possible."""
     (state,) = build_cloud(tmp_path, SURVIVOR).observe_services().values()
 
     assert not collect_survivor_roles([state], ("b", DR))
