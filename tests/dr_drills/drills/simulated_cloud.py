@@ -290,6 +290,10 @@ def build_cloud(folder: Path, resolved: ResolvedScenario) -> SimulatedCloud:
     return SimulatedCloud(folder, CONTROLLER_SITES.get(resolved.scenario.scenario, "b"))
 
 
+def load_cloud(folder: Path, resolved: ResolvedScenario) -> SimulatedCloud:
+    return SimulatedCloud.load(folder, CONTROLLER_SITES.get(resolved.scenario.scenario, "b"))
+
+
 def snapshot_run(folder: Path, resolved: ResolvedScenario, moment: str, truth: Truth | None = None) -> list[Path]:
     """Run once, and return a copy of the files after each event or action, as a killed run would leave them.
 

@@ -19,7 +19,6 @@ from dr_drills.faults.active_fault import ActiveFault
 from tests.dr_drills.drills.simulated_cloud import (
     BY_LEASE,
     CITY_LOST,
-    CONTROLLER_SITES,
     FAST,
     FULL_APPROVALS,
     RUN,
@@ -27,6 +26,7 @@ from tests.dr_drills.drills.simulated_cloud import (
     THERE_AND_BACK,
     SimulatedCloud,
     build_scenario,
+    load_cloud,
     snapshot_run,
 )
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
@@ -79,7 +79,7 @@ def test_recommended_plans_restore_cloud_after_healed_run(
     """Wherever the run was killed, the plans restore a primary and its standby."""
     ran = []
     for folder in snapshot_run(tmp_path, broken, moment):
-        cloud = SimulatedCloud.load(folder, CONTROLLER_SITES.get(broken.scenario.scenario, "b"))
+        cloud = load_cloud(folder, broken)
         with cloud.resume() as journal:
             heal_run(journal, cloud, cloud, broken, lambda _: None, cloud.sleep)
         cloud.sleep(60.0)

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import shutil
-from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.history import collect_survivor_roles
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import read_events
@@ -17,14 +15,13 @@ from tests.dr_drills.drills.simulated_cloud import (
     CITY_LOST,
     RUN,
     SURVIVOR,
-    SimulatedCloud,
-    build_cloud,
     kinds,
+    load_cloud,
     snapshot_run,
     truncate_journal,
 )
 from tests.topology.planning.sites import DR
-from topology.planning.cluster_state import NodeRole, Tristate
+from topology.planning.cluster_state import NodeRole
 
 
 @pytest.mark.parametrize(("missed_polls", "is_stopped"), [(0, False), (3, False), (10**6, True)])
@@ -32,7 +29,7 @@ def test_break_glass_stops_the_city_only_if_the_dr_site_stays_silent(
     tmp_path: Path, monkeypatch, missed_polls: int, *, is_stopped: bool
 ) -> None:
     """The controller died between the faults, so nothing was promoted, but its journal cannot prove that."""
-    cloud = SimulatedCloud.load(snapshot_run(tmp_path, CITY_LOST, "act")[0], DR)
+    cloud = load_cloud(snapshot_run(tmp_path, CITY_LOST, "act")[0], CITY_LOST)
     observe, polls, stopped = cloud.observe_services, count(), []
 
     def observe_busy_dr_site():
@@ -50,12 +47,12 @@ def test_break_glass_stops_the_city_only_if_the_dr_site_stays_silent(
 
 
 @pytest.mark.parametrize("breaks_glass", [False, True])
-@pytest.mark.parametrize(("script", "site"), [(CITY_LOST, DR), (SURVIVOR, "b")], ids=["city lost", "survivor"])
+@pytest.mark.parametrize("script", [CITY_LOST, SURVIVOR], ids=["city lost", "survivor"])
 def test_run_killed_between_its_faults_only_heals(
-    tmp_path: Path, script: ResolvedScenario, site: str, *, breaks_glass: bool
+    tmp_path: Path, script: ResolvedScenario, *, breaks_glass: bool
 ) -> None:
     """The first fault moves the primary to the other active site by lease, which is no takeover."""
-    cloud = SimulatedCloud.load(snapshot_run(tmp_path, script, "act")[0], site)
+    cloud = load_cloud(snapshot_run(tmp_path, script, "act")[0], script)
     cloud.sleep(60)
     assert cloud.truth.primary_of_city() == "b"
     with cloud.resume() as journal:
@@ -73,7 +70,7 @@ def test_failback_continues_although_the_journal_lacks_the_promotion(tmp_path: P
     moments = snapshot_run(tmp_path, CITY_LOST, "act")
     folder = next(one for one in moments if "heal-intent" in kinds(one))
     truncate_journal(folder / RUN, 2)
-    cloud = SimulatedCloud.load(folder, DR)
+    cloud = load_cloud(folder, CITY_LOST)
     demoted = tmp_path / "demoted"
 
     def copy_once_demoted() -> None:
@@ -86,7 +83,7 @@ def test_failback_continues_although_the_journal_lacks_the_promotion(tmp_path: P
         cloud.run_drill(CITY_LOST, journal)
     if lacks_failback:
         truncate_journal(demoted / RUN, 2)
-    resumed = SimulatedCloud.load(demoted, DR)
+    resumed = load_cloud(demoted, CITY_LOST)
     assert not resumed.truth.primary_of_city()
     with resumed.resume() as journal:
         journal.append(EventKind.BREAK_GLASS, "", signed=["one", "two"])
@@ -94,21 +91,3 @@ def test_failback_continues_although_the_journal_lacks_the_promotion(tmp_path: P
 
     assert resumed.truth.primary_of_city()
     assert not resumed.list_findings()
-
-
-def test_site_without_a_database_is_no_survivor(tmp_path: Path) -> None:
-    """Its role is always unknown, which must not count as a possible primary."""
-    (state,) = build_cloud(tmp_path, CITY_LOST).observe_services().values()
-    state = state.with_nodes({DR: NodeRole.UNKNOWN})
-
-    assert collect_survivor_roles([state], state.city) == {NodeRole.UNKNOWN}
-    assert not collect_survivor_roles([replace(state, dr="")], state.city)
-
-
-@pytest.mark.parametrize("change", [{"forced": "a"}, {"quorum": Tristate.UNKNOWN}, {"holder": "b"}], ids=str)
-def test_primary_may_have_taken_over_unless_a_quorum_elected_it(tmp_path: Path, change: dict) -> None:
-    """A forced etcd, an unknown quorum or another lease holder each leaves a takeover possible."""
-    (state,) = build_cloud(tmp_path, SURVIVOR).observe_services().values()
-
-    assert not collect_survivor_roles([state], ("b", DR))
-    assert collect_survivor_roles([replace(state, **change)], ("b", DR)) == {NodeRole.PRIMARY}

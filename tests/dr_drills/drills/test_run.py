@@ -23,7 +23,6 @@ from govcloud.errors import GateRefused, OutsideFailed
 from tests.dr_drills.drills.simulated_cloud import (
     BY_LEASE,
     CITY_LOST,
-    CONTROLLER_SITES,
     FAST,
     RUN,
     SECOND_APPROVAL,
@@ -32,6 +31,7 @@ from tests.dr_drills.drills.simulated_cloud import (
     SimulatedCloud,
     build_cloud,
     kinds,
+    load_cloud,
     run_with_hook,
     snapshot_run,
     truncate_journal,
@@ -103,7 +103,7 @@ def test_run_killed_anywhere_leaves_no_fault_after_resume_or_heal(
     """The run is killed after every event and every action."""
     moments = snapshot_run(tmp_path, script, moment)
     for folder in moments:
-        cloud = SimulatedCloud.load(folder, CONTROLLER_SITES.get(script.scenario.scenario, "b"))
+        cloud = load_cloud(folder, script)
         with cloud.resume() as journal:
             if way == "resume":
                 cloud.run_drill(script, journal)
@@ -134,7 +134,7 @@ def test_run_with_truncated_journal_heals_without_split_brain(
     moments = snapshot_run(tmp_path, script, "act")
     for folder in moments:
         truncate_journal(folder / RUN, faults)
-        cloud = SimulatedCloud.load(folder, CONTROLLER_SITES.get(script.scenario.scenario, "b"))
+        cloud = load_cloud(folder, script)
         dark = cloud.in_force()
         with cloud.resume() as journal, suppress(OutsideFailed, GateRefused):
             if lost == "glass":
