@@ -171,8 +171,8 @@ def test_interrupted_put_back_leaves_nothing_running(
 
 @pytest.mark.extended
 def test_checksums_show_progress_and_end_with_the_controller(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The table takes little space, but a long time to print."""
-    server.ask("CREATE TABLE public.vast AS SELECT 1e131000 AS n FROM generate_series(1, 1000000)", "live")
+    """The table takes little space, but a long time to print. Its float makes the checksum use the text form."""
+    server.ask("CREATE TABLE public.vast AS SELECT 1e131000 AS n, 0::float8 FROM generate_series(1, 1000000)", "live")
     service, notes = OneServer(server.socket), list[Text]()
     monkeypatch.setattr(service, "note", notes.append)
     monkeypatch.setenv("MEASURE", "0.5")
