@@ -283,15 +283,18 @@ THERE_AND_BACK = build_scenario(
     [PlanRequest(PlanKind.SWITCHOVER, PlanContext((), "b"))],
     [PlanRequest(PlanKind.SWITCHOVER, PlanContext((), "a"))],
 )
-CONTROLLER_SITES = {"both-active-lost": DR, "failback": DR}
+
+
+def get_controller_site(resolved: ResolvedScenario) -> str:
+    return DR if resolved.scenario.scenario in {"both-active-lost", "failback"} else "b"
 
 
 def build_cloud(folder: Path, resolved: ResolvedScenario) -> SimulatedCloud:
-    return SimulatedCloud(folder, CONTROLLER_SITES.get(resolved.scenario.scenario, "b"))
+    return SimulatedCloud(folder, get_controller_site(resolved))
 
 
 def load_cloud(folder: Path, resolved: ResolvedScenario) -> SimulatedCloud:
-    return SimulatedCloud.load(folder, CONTROLLER_SITES.get(resolved.scenario.scenario, "b"))
+    return SimulatedCloud.load(folder, get_controller_site(resolved))
 
 
 def snapshot_run(folder: Path, resolved: ResolvedScenario, moment: str, truth: Truth | None = None) -> list[Path]:

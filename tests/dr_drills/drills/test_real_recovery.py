@@ -148,7 +148,7 @@ def test_recovery_killed_anywhere_can_be_resumed(tmp_path: Path, moment: str) ->
     """It resumes from every phase without split-brain."""
     recovery = FAILBACK
     for folder in snapshot_run(tmp_path, recovery, moment, dr_primary_state(tmp_path)):
-        cloud = SimulatedCloud.load(folder, DR)
+        cloud = load_cloud(folder, recovery)
         with cloud.resume() as journal:
             cloud.run_drill(recovery, journal)
         assert is_fully_restored(cloud), (folder.name, cloud.truth)
