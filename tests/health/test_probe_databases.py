@@ -213,7 +213,7 @@ def cloud(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[st
     }
     proxied = {"haproxy_clusters": [{"service": "db", "write_port": cluster.port, "read_port": 1}]}
     with (
-        serving(lambda *_: (200, PRIMARY), certified(A), address=A) as port,
+        serving(lambda *_: (200, PRIMARY), certified(A), address=A, port=free_port(A, B)) as port,
         serving(lambda *_: (200, {**PRIMARY, "role": "replica"}), certified(B), address=B, port=port),
     ):
         monkeypatch.setattr(patroni, "PORT", port)

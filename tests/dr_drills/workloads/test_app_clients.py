@@ -28,14 +28,13 @@ def town(monkeypatch: pytest.MonkeyPatch) -> Iterator[Town]:
     with ExitStack() as stack:
 
         def start(**answers: list[str] | None) -> None:
-            port = 0
+            port = free_port(A, B)
             for address, said in zip((A, B), answers.values(), strict=False):
                 if said is None:
                     line = stack.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
                     line.bind((address, port))
-                    port = line.getsockname()[1]
                 else:
-                    port = stack.enter_context(answering({NAME: said}, address=address, port=port))
+                    stack.enter_context(answering({NAME: said}, address=address, port=port))
             monkeypatch.setattr(gslb, "PORT", port)
 
         yield start
@@ -98,7 +97,7 @@ def test_app_client_gets_receipt_at_each_address(town: Town) -> None:
         return handle
 
     with (
-        serving(at("north"), certified(A), address=A) as port,
+        serving(at("north"), certified(A), address=A, port=free_port(A, B)) as port,
         serving(at("south"), certified(B), address=B, port=port),
     ):
         one = build_app_client(port)
@@ -141,7 +140,7 @@ def test_app_client_without_response_is_indeterminate(town: Town) -> None:
 def test_app_client_falls_back_to_next_address(town: Town) -> None:
     """DNS may still return an unreachable site, so the client tries the next one as a browser would."""
     town(a=[A, B], b=[A, B])
-    with unreachable(A) as port, serving(lambda *_: RECEIVED, certified(B), address=B, port=port):
+    with unreachable(A, free_port(A, B)) as port, serving(lambda *_: RECEIVED, certified(B), address=B, port=port):
         result = build_app_client(port).attempt("marker-1")
 
     assert (result.outcome, result.where) == (AttemptOutcome.ACKNOWLEDGED, "south")
@@ -152,7 +151,7 @@ def test_app_client_falls_back_to_next_address(town: Town) -> None:
 def test_app_client_reaching_no_site_is_refused_in_time(town: Town) -> None:
     """Nothing was sent, and all addresses are recorded."""
     town(a=[A, B], b=[A, B])
-    with unreachable(A) as port, unreachable(B, port):
+    with unreachable(A, free_port(A, B)) as port, unreachable(B, port):
         result = build_app_client(port).attempt("marker-1")
 
     assert result.outcome is AttemptOutcome.REFUSED
@@ -164,10 +163,8 @@ def test_app_client_reaching_no_site_is_refused_in_time(town: Town) -> None:
 def test_app_client_does_not_resend_unanswered_request(town: Town) -> None:
     """Only a request that was not sent may go to another site."""
     town(a=[A, B], b=[A, B])
-    with (
-        socket.create_server((A, 0)) as line,
-        serving(lambda *_: RECEIVED, certified(B), address=B, port=int(line.getsockname()[1])) as port,
-    ):
+    port = free_port(A, B)
+    with socket.create_server((A, port)), serving(lambda *_: RECEIVED, certified(B), address=B, port=port):
         result = build_app_client(port).attempt("marker-1")
 
     assert result.outcome is AttemptOutcome.INDETERMINATE

@@ -20,6 +20,7 @@ from health.probes import gslb
 from health.probes.transaction import TransactionProbe
 from inventories.applications import ApplicationInstance, DeployedApplication
 from tests.dr_drills.pretence import KEYS, Answer, answering, serving
+from tests.ports import free_port
 from topology.model.applications import Probe
 
 NAME, DNS_NAME = "roads-tickets", "tickets.roads.testcity.internal"
@@ -87,10 +88,10 @@ class TicketService:
 @contextmanager
 def run_ticket_service(patch: pytest.MonkeyPatch) -> Iterator[TicketService]:
     """Serve the application at both instances' addresses, and its DNS name at 127.0.0.1."""
-    service = TicketService()
+    service = TicketService(port=free_port(*(instance.address for instance in INSTANCES)))
     with ExitStack() as stack:
         for instance in INSTANCES:
-            service.port = stack.enter_context(serving(service.handle, address=instance.address, port=service.port))
+            stack.enter_context(serving(service.handle, address=instance.address, port=service.port))
         patch.setattr(gslb, "PORT", stack.enter_context(answering({DNS_NAME: service.answers})))
         yield service
 

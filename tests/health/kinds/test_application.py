@@ -22,6 +22,7 @@ from inventories.fleet import Fleet
 from tests.dr_drills.pretence import NOW, answering, serving
 from tests.health.smoke_tests.test_verify import host
 from tests.health.tracker import DNS_NAME, KEYS, PROBE, Tracker, describe_tracker, serve_requests
+from tests.ports import free_port
 
 ADDRESSES = {"a": "127.0.0.2", "b": "127.0.0.3"}
 A, B = ADDRESSES.values()
@@ -64,15 +65,15 @@ class TwoSites:
 @pytest.fixture
 def sites(monkeypatch: pytest.MonkeyPatch) -> Iterator[TwoSites]:
     stored: dict[str, str] = {}
-    found, agent_port = TwoSites({site: Tracker(stored) for site in ADDRESSES}), 0
+    found, agent_port = TwoSites({site: Tracker(stored) for site in ADDRESSES}, port=free_port(A, B)), free_port(A, B)
     with ExitStack() as stack:
         for site, address in ADDRESSES.items():
-            found.port = stack.enter_context(serve_requests(found.trackers[site], address=address, port=found.port))
+            stack.enter_context(serve_requests(found.trackers[site], address=address, port=found.port))
 
             def report_health(*_: Any, site: str = site) -> tuple[int, Any]:
                 return 200, found.agents[site]
 
-            agent_port = stack.enter_context(serving(report_health, address=address, port=agent_port))
+            stack.enter_context(serving(report_health, address=address, port=agent_port))
         monkeypatch.setattr(application_agent, "HEALTH_PORT", agent_port)
         monkeypatch.setattr(gslb, "PORT", stack.enter_context(answering(found.records, address=A)))
         monkeypatch.setattr(runner, "RETRY_INTERVAL_S", 0.2)

@@ -21,6 +21,7 @@ from tests.dr_drills.pretence import KEYS, Answer, answering, certified, serving
 from tests.health.probes.test_etcd import Member
 from tests.health.probes.test_exporter import PAGE
 from tests.health.probes.test_patroni import PRIMARY
+from tests.ports import free_port
 
 NAME = "permits.testcity.internal"
 A, B, C = "127.0.0.2", "127.0.0.3", "127.0.0.4"
@@ -116,9 +117,9 @@ def cloud(fake: FakeCloud, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str
             return stack.enter_context(serving(handle, address=address, port=port))
 
         apps = {address: serve(fake.app(site, address), address) for site, address in (("a", A), ("b", B))}
-        health = plain(fake.app("a", A), A)
+        health = plain(fake.app("a", A), A, free_port(A, B))
         plain(fake.app("b", B), B, health)
-        rest = serve(fake.database("primary"), A)
+        rest = serve(fake.database("primary"), A, free_port(A, B))
         serve(fake.database("replica"), B, rest)
         store, names = serve(fake.member, A), stack.enter_context(answering({NAME: [A, B]}, address=A))
         index = serve(lambda *_: (200, "Package: a\n\nPackage: b\n"), C)
