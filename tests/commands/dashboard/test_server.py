@@ -100,6 +100,7 @@ def test_page_shows_markup_as_text_and_turns_stale_while_the_server_hangs(undepl
         page.set_viewport_size({"width": 360, "height": 740})
         page.click("nav a")
         page.wait_for_selector("html[lang=zh] #verdict.unknown")
+        page.wait_for_load_state()  # The elements exist before the stylesheet has arrived.
         assert (page.inner_text("h1"), page.locator("img, .well, .pass").count()) == (MARKUP, 0)
         assert page.evaluate("document.documentElement.scrollWidth") <= 360
 
