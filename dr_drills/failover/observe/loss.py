@@ -14,18 +14,22 @@ class DataLossEstimate:
 
     `newest` is the time of the last transaction replayed there, so only later writes can be lost. `rows_per_s` is the
     write rate, if known. An estimate for several services keeps theirs in `parts`, because each lags by its own time.
+    `is_lossless` means that the standby is proved to have every acknowledged write, whatever `newest` is.
     """
 
     newest: datetime
     rows_per_s: float | None = None
     parts: tuple[DataLossEstimate, ...] = ()
+    is_lossless: bool = False
 
     def seconds(self, now: datetime) -> float:
         """Return the most seconds of writes that can be lost, assuming the old primary kept writing until `now`."""
-        return max(0.0, (now - self.newest).total_seconds())
+        return 0.0 if self.is_lossless else max(0.0, (now - self.newest).total_seconds())
 
     def rows(self, now: datetime) -> int | None:
         """Return the estimated number of lost rows, assuming that the write rate stayed the same."""
+        if self.is_lossless:
+            return 0
         if self.rows_per_s is None:
             return None
         if self.parts:
@@ -38,6 +42,7 @@ def combine_estimates(estimates: Sequence[DataLossEstimate | None]) -> DataLossE
     if not estimates or None in estimates:
         return None
     parts = tuple(filter(None, estimates))
-    rates = [part.rows_per_s for part in parts]
+    lossy = [part for part in parts if not part.is_lossless]
+    rates = [part.rows_per_s for part in lossy]
     total_rate = None if None in rates else sum(filter(None, rates))
-    return DataLossEstimate(min(part.newest for part in parts), total_rate, parts)
+    return DataLossEstimate(min(part.newest for part in lossy or parts), total_rate, parts, is_lossless=not lossy)
