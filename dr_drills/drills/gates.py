@@ -77,12 +77,13 @@ def _require_failover_agents(planned: PlannedDrill) -> None:
         has_fast_failover(cloud, name) for name in resolved.services
     ):
         raise GateRefused(
-            Text("this drill needs a database with `failover: fast`", "该演练需要有使用 `failover: fast` 的数据库"),
+            Text("this drill needs a database with fast failover", "该演练需要有启用快速切换的数据库"),
             code="fast-failover-required",
             where=resolved.scenario.scenario,
             fix=Text(
-                "set `failover: fast` in the database's tier and deploy, or run the site-network-loss drill",
-                "请在数据库的等级中设置该项并部署，或改为运行 site-network-loss",
+                "deploy it at two active sites without `sync: none` or `failover: lease`, "
+                "or run the site-network-loss drill",
+                "请将其部署到两个生产中心且不写 `sync: none` 和 `failover: lease`，或改为运行 site-network-loss",
             ),
         )
 

@@ -52,7 +52,14 @@ def test_cloud_with_only_required_keys_is_accepted(tmp_path: Path) -> None:
         pytest.param({"services.certificates.uses": ["citizen-db", "citizen-db", "files"]}, id="used twice"),
         pytest.param({"links.0.latency_ms": 0, "links.1.bandwidth_mbps": 1}, id="figures at their limits"),
         pytest.param({"drills.weekly-site-loss.schedule": "whenever", "images.debian-12.file": "none"}, id="later"),
-        pytest.param({"services.citizen-db.placement": {"anxi": 2}, "services.citizen-db.sync": None}, id="one site"),
+        pytest.param(
+            {
+                "services.citizen-db.placement": {"anxi": 2},
+                "services.citizen-db.sync": None,
+                "tiers.critical.rpo": "1s",
+            },
+            id="one site",
+        ),
         pytest.param({"departments.tax.sites": ["changle"], "rules": None, "duties": None}, id="left out"),
     ],
 )

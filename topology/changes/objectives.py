@@ -36,7 +36,9 @@ TIER_SETTINGS = (
     TierSetting("rpo", WEAKER_OBJECTIVE, lambda tier: -tier.rpo, lambda tier: duration(tier.rpo)),
     TierSetting("rto", WEAKER_OBJECTIVE, lambda tier: -tier.rto, lambda tier: duration(tier.rto)),
     TierSetting("gbt20988", WEAKER_OBJECTIVE, lambda tier: tier.gbt20988, lambda tier: tier.gbt20988),
-    TierSetting("strict", WEAKER_REPLICATION, lambda tier: tier.strict, lambda tier: str(tier.strict).lower()),
+    TierSetting(
+        "strict", WEAKER_REPLICATION, lambda tier: bool(tier.strict), lambda tier: str(bool(tier.strict)).lower()
+    ),
     TierSetting("failover", WEAKER_REPLICATION, lambda tier: tier.failover == "fast", lambda tier: tier.failover),
     TierSetting(
         "backup_days",
@@ -76,7 +78,9 @@ def find_weaker_objectives(change: TopologyChange) -> Iterator[Harm]:
 
 
 def _list_weaker_settings(old: Tier, new: Tier) -> list[TierSetting]:
-    return [setting for setting in TIER_SETTINGS if setting.strength(new) < setting.strength(old)]
+    # An RPO of 0 implies `strict`, so removing that key from such a tier changes nothing.
+    settings = (setting for setting in TIER_SETTINGS if setting.key != "strict" or new.rpo)
+    return [setting for setting in settings if setting.strength(new) < setting.strength(old)]
 
 
 def _find_lower_tier(change: TopologyChange, pair: WorkloadChange) -> Iterator[Harm]:

@@ -37,10 +37,10 @@ AGENT_TIMEOUT_SHARE = 0.4
 def has_fast_failover(cloud: Cloud, database: str) -> bool:
     """Return whether a database fails over without waiting for its lease to expire.
 
-    That needs `failover: fast` in its tier, and synchronous commits so that no writes are lost.
+    That needs synchronous commits, so that no writes are lost. Only `failover: lease` in its tier turns it off.
     """
     service = cloud.services[database]
-    return service.sync == "city" and service.tier is not None and cloud.tiers[service.tier].failover == "fast"
+    return service.sync == "city" and (service.tier is None or cloud.tiers[service.tier].failover == "fast")
 
 
 def compute_agent_timings(round_trip_ms: float) -> tuple[int, float]:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.data_flows import list_service_flows
 from topology.derived.dependencies import find_candidates
+from topology.derived.durability import needs_second_site
 from topology.derived.service_kind import MANAGEMENT, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.derived.timings import MIN_RTO, MIN_TTL, SAFE_RTO, compute_patroni_timings
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
@@ -21,15 +21,13 @@ from topology.model.values import duration
 from topology.review.context import ReviewContext, error_rule, warning_rule
 from topology.review.postgresql import SIZING_REVIEWS
 
-MIN_STRICT_REPLICAS = 3
+MIN_SITES_WITH_SPARE = 3
 POOLER_PORT, PATRONI_PORT, PGBACKREST_PORT = 6432, 8008, 8432
 
 
 def _find_sync_without_standby(cloud: Cloud) -> Iterator[Problem]:
     for name, service in cloud.of_kind("postgresql").items():
-        database_sites = [cloud.sites[s] for s, count in service.placement.items() if count and s in cloud.sites]
-        cities = Counter(site.city for site in database_sites if site.role is SiteRole.ACTIVE)
-        if service.sync == "city" and max(cities.values(), default=0) < 2:
+        if service.sync == "city" and not cloud.spans_active_sites(service):
             message = Text(
                 "sync: city needs replicas at two active sites in the same city, but this database has fewer",
                 "sync: city 要求同城第二个生产中心也有副本，但没有",
@@ -65,33 +63,32 @@ def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
             yield Problem(("tiers", tier, "rto"), message, fix)
 
 
-def _list_strict_databases(context: ReviewContext) -> Iterator[tuple[str, int, bool]]:
-    """Yield each database of a strict tier with its number of sites and whether it commits synchronously."""
-    for name, service in context.cloud.of_kind("postgresql").items():
-        tier = context.tier(service.tier)
-        if tier and tier.strict:
-            yield name, len(context.sites_of(service)), service.sync == "city"
-
-
 def _find_strict_without_sync(context: ReviewContext) -> Iterator[Problem]:
-    for name, _, waits in _list_strict_databases(context):
-        if not waits:
+    for name, service in context.cloud.of_kind("postgresql").items():
+        if (tier := context.tier(service.tier)) and tier.strict and service.sync != "city":
             message = Text(
                 "the database's tier is strict, but its commits do not wait for a synchronous standby",
                 "其等级为严格同步，但提交并不等待第二份副本",
             )
-            fix = Text("set sync: city, or remove strict from the tier", "请写 sync: city，或去掉等级中的 strict")
+            fix = Text(
+                "place it at two active sites in one city without sync: none, or remove strict from the tier",
+                "请部署到同城的两个生产中心且不写 sync: none，或去掉等级中的 strict",
+            )
             yield Problem(("services", name, "sync"), message, fix)
 
 
-def _find_strict_without_spare(context: ReviewContext) -> Iterator[Problem]:
-    for name, copies, waits in _list_strict_databases(context):
-        if waits and copies < MIN_STRICT_REPLICAS:
+def _find_databases_without_spare_site(context: ReviewContext) -> Iterator[Problem]:
+    for name, service in context.cloud.of_kind("postgresql").items():
+        if needs_second_site(context.cloud, name) and len(context.sites_of(service)) < MIN_SITES_WITH_SPARE:
             message = Text(
-                f"the database's tier is strict, so with only {copies} replicas the loss of one site stops all writes",
-                f"其等级为严格同步，仅有 {copies} 份副本时，失去一个中心即停止全部写入",
+                f"tier {service.tier} requires every commit at two sites, and {name} has only two, "
+                "so its writes stop while either site is away",
+                f"等级 {service.tier} 要求提交写入两个中心，而 {name} 仅有两个，任一中心不可用时写入即停止",
             )
-            fix = Text("place a third replica at the DR site", "请在灾备中心放置第三份副本")
+            fix = Text(
+                "place a replica at the DR site, or choose a tier with an rpo above 0 and without strict",
+                "请在灾备中心放置一份副本，或选用 rpo 大于零且未设 strict 的等级",
+            )
             yield Problem(("services", name, "placement"), message, fix)
 
 
@@ -260,9 +257,10 @@ KIND = ServiceKindSpec(
         ),
         warning_rule(
             "T524",
-            "A strict database accepts writes only while it has a synchronous standby, so it needs a spare replica.",
-            "严格同步的数据库仅在有第二份副本时写入，因此需要一份备用副本。",
-            _find_strict_without_spare,
+            "With rpo: 0s or strict, a commit waits for a second site, so writes survive the loss of a site only if "
+            "the database has a replica at a third.",
+            "rpo: 0s 或 strict 要求提交等待第二个中心，数据库须在第三个中心也有副本，才能在失去一个中心后写入。",
+            _find_databases_without_spare_site,
         ),
         warning_rule(
             "T515",

@@ -156,11 +156,15 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "rpo": Text("The most data that may be lost (recovery point objective).", "最多可丢失的数据（RPO）。"),
         "gbt20988": Text("The claimed GB/T 20988 disaster recovery level.", "所声明的 GB/T 20988 等级。"),
         "strict": Text(
-            "Whether writes stop while no synchronous standby is available.", "没有可用的同步备库时是否停止写入。"
+            "Whether a commit always waits for a second site: the other active site, or else the DR site. "
+            "Default: true with `rpo: 0s`, which requires it; otherwise false.",
+            "提交是否始终等待第二个中心：另一生产中心，其不可用时为灾备中心。"
+            "`rpo: 0s` 时默认且必须为 true，否则默认为 false。",
         ),
         "failover": Text(
-            "Automatic failover mode: `lease` waits for lease expiry; `fast` takes seconds and needs `sync: city`.",
-            "其数据库的自动切换方式：租约到期后切换，或在数秒内切换（需要 `sync: city`）。",
+            "Automatic failover: `fast` takes seconds; `lease` waits for lease expiry, as any database with "
+            "`sync: none` does.",
+            "自动切换方式：`fast` 在数秒内切换；`lease` 等待租约到期，`sync: none` 的数据库总是如此。",
         ),
         "backup_days": Text(
             "How many days back the tier's databases can be restored; default: at least 7.",
@@ -214,8 +218,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "placement": Text("Servers per site.", "每个中心的服务器台数。"),
         "tier": Text("The service tier, one of `tiers`.", "服务等级，取自 `tiers`。"),
         "sync": Text(
-            "Synchronous replication: with `city`, a write is acknowledged once every active site of the city has it.",
-            "同步复制：`city` 表示写入到达同城的每个生产中心后才确认。",
+            "With `city`, a write is acknowledged once a second active site has it. The default is `none` unless the "
+            "service is a database at two active sites of one city.",
+            "`city` 表示写入到达第二个生产中心后才确认。"
+            "仅部署在同城两个生产中心的数据库默认为 `city`，其余默认为 `none`。",
         ),
         "uses": Text(
             "The services that this service depends on; default: the only service of each required kind.",

@@ -67,7 +67,17 @@ from topology.model.values import (
     Titles,
     Webhook,
 )
-from topology.model.workloads import NO_SERVERS, Department, FlavorSize, Opening, Quota, Service, ServiceKind, Template
+from topology.model.workloads import (
+    DATABASE_KINDS,
+    NO_SERVERS,
+    Department,
+    FlavorSize,
+    Opening,
+    Quota,
+    Service,
+    ServiceKind,
+    Template,
+)
 
 # The model's other parts and the value types are part of this module's interface.
 __all__ = [
@@ -114,8 +124,8 @@ class Tier(Strict):
     rto: Duration
     rpo: Duration
     gbt20988: Annotated[int, Field(ge=1, le=6, strict=True)]
-    strict: Annotated[bool, Field(strict=True)] = False
-    failover: Literal["lease", "fast"] = "lease"
+    strict: Annotated[bool, Field(strict=True)] | None = None
+    failover: Literal["lease", "fast"] = "fast"
     backup_days: Annotated[int, Field(ge=1, le=36500, strict=True)] | None = None
     backup_km: Annotated[int, Field(ge=1, le=20000, strict=True)] | None = None
     full_backup: Literal["weekly", "daily"] = "weekly"
@@ -196,6 +206,18 @@ class Cloud(Strict):
         return self
 
     @model_validator(mode="after")
+    def _resolve_default_sync(self) -> Self:
+        """Lower the default of `sync` to "none" for each service that cannot commit synchronously."""
+        services = dict(self.services)
+        for name, service in self.services.items():
+            can_sync = service.kind in DATABASE_KINDS and self.spans_active_sites(service)
+            if not can_sync and "sync" not in service.model_fields_set:
+                # The key stays unset, so that checks and dumps can still tell a default from a choice.
+                services[name] = Service.model_construct(service.model_fields_set, **{**dict(service), "sync": "none"})
+        self.__dict__["services"] = services  # the model is frozen for its users
+        return self
+
+    @model_validator(mode="after")
     def _add_managed_applications(self) -> Self:
         """Add a derived service for each managed application, so that its hosts are deployed like any service's.
 
@@ -234,6 +256,7 @@ class Cloud(Strict):
             department=department,
             placement={site: count for site, count in counts.items() if count},
             tier=application.tier,
+            sync="none",
             uses=tuple(name for name in dict.fromkeys((*holders, application.dns)) if name and name in self.services),
             zone=template.zone,
             flavor=template.flavor,
@@ -280,6 +303,12 @@ class Cloud(Strict):
         """Return the sites of a department, in the order of the file."""
         chosen = self.departments[department].sites
         return tuple(s for s in self.sites if not chosen or s in chosen)
+
+    def spans_active_sites(self, service: Service) -> bool:
+        """Return whether a service has servers at two active sites of one city, as `sync: city` requires."""
+        sites = (self.sites[name] for name, count in service.placement.items() if count and name in self.sites)
+        cities = [site.city for site in sites if site.role is SiteRole.ACTIVE]
+        return len(set(cities)) < len(cities)
 
     def of_kind(self, kind: str) -> dict[str, Service]:
         """Return the services of a kind, in the order of the file."""

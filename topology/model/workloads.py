@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 else:
     ServiceKind = Literal[DECLARABLE_KIND_NAMES]
 
+DATABASE_KINDS = frozenset({"mysql", "postgresql"})
+"""The kinds to which `sync` applies. The model cannot ask the kinds' own modules, because they import it."""
+
 
 class FlavorSize(Strict):
     vcpus: Positive
@@ -65,6 +68,7 @@ NO_SERVERS = Template.model_construct(flavor=FlavorSize.model_construct(vcpus=0,
 class Service(Strict):
     """A replicated shared service. `placement` is servers per site; `sync` selects synchronous replication.
 
+    In a Cloud, a service that omits `sync` has "city" only if it is a database whose placement allows that.
     `uses` lists the services it depends on. If a required kind is not listed, the only service of that kind is used.
     """
 
@@ -72,7 +76,7 @@ class Service(Strict):
     department: Name
     placement: Mapping[Name, Count]
     tier: Name | None = None
-    sync: Literal["none", "city"] = "none"
+    sync: Literal["none", "city"] = "city"
     uses: tuple[Name, ...] = ()
     ttl: Duration = 5
     zone: Name | None = None

@@ -20,9 +20,9 @@ def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
         if MIN_RTO <= (rto := context.cloud.tiers[tier].rto) < SAFE_RTO:
             message = Text(
                 f"{database} has an RTO of {duration(rto)}, but a failover that waits for the lease can take longer, "
-                "and `failover: fast` falls back to the lease when the primary hangs",
+                "and fast failover falls back to the lease when the primary hangs",
                 f"{database} 的 RTO 为 {duration(rto)}，但等待租约到期的切换可能更久；"
-                "主库挂起时，`failover: fast` 也须等待租约到期",
+                "主库挂起时，快速切换也须等待租约到期",
             )
             fix = Text(f"set an rto of at least {SAFE_RTO}s", f"请将 rto 设为不低于 {SAFE_RTO}s")
             yield Problem(("tiers", tier, "rto"), message, fix)
@@ -31,12 +31,16 @@ def _find_rto_below_lease(context: ReviewContext) -> Iterator[Problem]:
 def _find_fast_without_sync(context: ReviewContext) -> Iterator[Problem]:
     for name, service in list_leased_databases(context.cloud).items():
         tier = context.tier(service.tier)
-        if tier and tier.failover == "fast" and not has_fast_failover(context.cloud, name):
+        is_requested = tier and tier.failover == "fast" and "failover" in tier.model_fields_set
+        if is_requested and not has_fast_failover(context.cloud, name):
             message = Text(
                 "the tier has `failover: fast`, but without synchronous commits a failover waits for lease expiry",
                 "其等级为 `failover: fast`，但没有同步提交时只能在租约到期后切换",
             )
-            fix = Text("set sync: city, or choose another tier", "请设置 sync: city，或选用其他等级")
+            fix = Text(
+                "remove `failover` from the tier; databases with synchronous commits fail over fast without it",
+                "请删除等级中的 `failover`；同步提交的数据库默认即快速切换",
+            )
             yield Problem(("services", name, "sync"), message, fix)
 
 
@@ -45,10 +49,11 @@ def _find_drills_without_agents(context: ReviewContext) -> Iterator[Problem]:
     has_agents = any(has_fast_failover(cloud, name) for name in list_leased_databases(cloud))
     for name, drill in cloud.drills.items():
         if drill.scenario == UNATTENDED_SCENARIO and not has_agents:
-            message = Text("no database has `failover: fast`", "没有数据库使用 `failover: fast`")
+            message = Text("no database has fast failover", "没有数据库启用快速切换")
             fix = Text(
-                "set `failover: fast` in a database's tier, or use the scenario site-network-loss",
-                "请在数据库的等级中设置该项，或改为演练 site-network-loss",
+                "place a database at two active sites without `sync: none` or `failover: lease`, "
+                "or use the scenario site-network-loss",
+                "请将数据库部署到两个生产中心且不写 `sync: none` 和 `failover: lease`，或改为演练 site-network-loss",
             )
             yield Problem(("drills", name, "scenario"), message, fix)
 
@@ -68,8 +73,8 @@ FAILOVER_REVIEWS = (
     ),
     warning_rule(
         "T597",
-        "A drill of the unattended failover needs a database with `failover: fast`.",
-        "无人值守切换演练需要有使用 `failover: fast` 的数据库。",
+        "A drill of the unattended failover needs a database with fast failover.",
+        "无人值守切换演练需要有启用快速切换的数据库。",
         _find_drills_without_agents,
     ),
 )

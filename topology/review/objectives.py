@@ -12,13 +12,21 @@ from topology.diagnostics.rules import Problem
 from topology.model import Tier
 from topology.model.recovery_levels import LEVELS
 from topology.model.values import duration
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, error_rule, warning_rule
 
 MAX_RPO_BY_LEVEL = {level: LEVELS[level].most_rpo for level in (6, 5)}
 """The maximum RPO in seconds per GB/T 20988 level (informative annex), where editions and interpretations agree."""
 
 
-def _find_zero_rpo_without_sync(context: ReviewContext) -> Iterator[Problem]:
+def _find_zero_rpo_contradictions(context: ReviewContext) -> Iterator[Problem]:
+    for name, declared in context.cloud.tiers.items():
+        if declared.strict is False and not declared.rpo:
+            message = Text(
+                f"tier {name} has an RPO of 0, but strict: false would let one site acknowledge writes alone",
+                f"{name} 不允许丢失数据，但 strict: false 允许单个中心独自确认写入",
+            )
+            fix = Text("remove strict, or set an rpo above 0", "请删除 strict，或将 rpo 设为大于零")
+            yield Problem(("tiers", name, "strict"), message, fix)
     for name, service in context.cloud.services.items():
         tier = context.tier(service.tier)
         if tier is None or tier.rpo:
@@ -28,11 +36,13 @@ def _find_zero_rpo_without_sync(context: ReviewContext) -> Iterator[Problem]:
                 f"tier {service.tier} has an RPO of 0, but commits do not wait for a synchronous standby",
                 f"{service.tier} 不允许丢失数据，但提交并不等待第二份副本",
             )
-            fix = Text(
-                "set sync: city with replicas at two active sites in one city, or choose a tier with a longer rpo",
-                "请写 sync: city 并在同城两个生产中心各放一份副本，或选用 rpo 更长的等级",
-            )
-            yield Problem(("services", name, "sync"), message, fix)
+            if context.cloud.spans_active_sites(service):
+                key, fix = "sync", Text("remove sync: none", "请删除 sync: none")
+            else:
+                key = "placement"
+                fix = Text("place the database at two active sites in one city", "请将数据库部署到同城的两个生产中心")
+            fix = Text(f"{fix.en}, or choose a tier with an rpo above 0", f"{fix.zh}，或选用 rpo 大于零的等级")
+            yield Problem(("services", name, key), message, fix)
         elif service.kind == "object-store" and len(context.sites_of(service)) < 3:
             message = Text(
                 f"tier {service.tier} has an RPO of 0, but with fewer than three sites a write may reach only one",
@@ -139,11 +149,11 @@ def _find_ineffective_sync(context: ReviewContext) -> Iterator[Problem]:
 
 
 OBJECTIVE_REVIEWS = (
-    warning_rule(
+    error_rule(
         "T521",
-        "Zero data loss (rpo: 0s) requires a write to reach a second replica before it is acknowledged.",
-        "不丢数据（rpo: 0s）要求写入在确认之前已有第二份副本。",
-        _find_zero_rpo_without_sync,
+        "Zero data loss (rpo: 0s) requires a write to reach a second site before it is acknowledged.",
+        "不丢数据（rpo: 0s）要求写入在确认之前已到达第二个中心。",
+        _find_zero_rpo_contradictions,
     ),
     warning_rule(
         "T525",

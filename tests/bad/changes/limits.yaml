@@ -24,16 +24,17 @@
 - {rule: T514, fails: {links.1.latency_ms: 101}, passes: {links.1.latency_ms: 100}}
 - {rule: T515, fails: {sites.changle.role: active}, passes: {sites.changle.role: active, sites.changle.city: quanzhou}}
 - {rule: T521, fails: {services.citizen-db.sync: none}, passes: {services.citizen-db.sync: none, tiers.critical.rpo: 1s}}
+- {rule: T521, fails: {tiers.critical.strict: false}, passes: {tiers.important.strict: false}}
 - {rule: T522, fails: {tiers.critical.rto: 24s}, passes: {tiers.critical.rto: 25s}}
 - {rule: T595, fails: {tiers.critical.rto: 34s}, passes: {tiers.critical.rto: 35s}}
-- {rule: T596, fails: {services.citizen-db.sync: none}, passes: {services.citizen-db.sync: none, tiers.critical.failover: lease}}
+- {rule: T596, fails: {services.citizen-db.sync: none, tiers.critical.failover: fast}, passes: {services.citizen-db.sync: none, tiers.critical.failover: ~}}
 - rule: T597
   fails: {tiers.critical.failover: lease, drills.unattended: {scenario: site-network-loss-unattended, site: anxi}}
   passes: {drills.unattended: {scenario: site-network-loss-unattended, site: anxi}}
 - {rule: T523, fails: {tiers.critical.strict: true, services.citizen-db.sync: none}, passes: {tiers.critical.strict: true}}
 - rule: T524
-  fails: {tiers.critical.strict: true, services.citizen-db.placement: {donghai: 1, anxi: 1}}
-  passes: {tiers.critical.strict: true, services.citizen-db.placement: {donghai: 1, anxi: 1, changle: 1}}
+  fails: {services.citizen-db.placement: {donghai: 1, anxi: 1}}
+  passes: {tiers.critical.rpo: 1s, services.citizen-db.placement: {donghai: 1, anxi: 1}}
 - {rule: T525, fails: {tiers.critical.rto: 31m}, passes: {tiers.critical.rto: 30m}}
 - {rule: T526, fails: {tiers.important.rpo: 31m}, passes: {tiers.important.rpo: 30m}}
 - {rule: T527, fails: {services.quorum.tier: important}, passes: {services.quorum.tier: ~, services.files.tier: ~}}

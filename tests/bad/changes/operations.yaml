@@ -95,7 +95,7 @@
 - {rule: T864, fails: {app.count: 0}, passes: {app.dr_count: 0}}
 - rule: T864
   fails: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~}
-  passes: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~, tiers.critical.rto: 7m}
+  passes: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~, tiers.critical.rto: 7m, tiers.critical.rpo: 1s}
 - {rule: T865, fails: {services.watch.placement: {east: 2}}, passes: {services.watch.placement: {east: 1, far: 1}}}
 - rule: T866
   fails: {departments.health.applications.portal.data: own-replication, departments.health.sites: [east]}
@@ -120,7 +120,7 @@
   passes: {services.spare: *spare, drills.crash: {scenario: primary-crash, service: spare}}
 - rule: T874
   fails: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~}
-  passes: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~, drills.loss.level: tabletop}
+  passes: {sites.west.role: dr, services.records.sync: none, services.records.placement.west: ~, drills.loss.level: tabletop, tiers.critical.rpo: 1s}
 - {rule: T876, fails: {app.program.hooks.migrate: {command: [env, PGSSLMODE=disable, /opt/migrate]}}, passes: {app.program.hooks.migrate: {command: [env, PGSSLMODE=verify-full, /opt/migrate]}}}
 - {rule: T880, fails: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM notes]}}, passes: {app.program.hooks.migrate: {command: [psql, -c, DELETE FROM notes WHERE expired]}}}
 - rule: T880

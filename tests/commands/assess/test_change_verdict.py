@@ -85,12 +85,12 @@ def test_moved_file_passes_only_if_it_is_harmless(command: str, path: Path) -> N
 
 @COMMANDS
 def test_acknowledged_change_passes_and_shows_its_reason(command: str, path: Path) -> None:
-    """The worse outcome of a site loss is acknowledged as well. SARIF has none of it, as GitHub would show it as open."""
+    """The unknown outcome of a site loss is acknowledged too. SARIF has none of it, as GitHub would show it as open."""
     entries = (
         f'  - {{finding: {rule}, at: {at}, reason: {{en: Decision twelve}}, until: "{datetime.now(UTC).year + 1}-12-31"}}\n'
-        for rule, at in (("T722", "services.db.sync"), ("T724", "tiers.critical"), ("T521", "services.db.sync"))
+        for rule, at in (("T722", "services.db.sync"), ("T731", "tiers.critical"), ("T721", "tiers.critical.rpo"))
     )
-    path.write_text(f"{ASYNCHRONOUS}accepted:\n{''.join(entries)}", encoding="utf-8")
+    path.write_text(f"{ASYNCHRONOUS.replace('rpo: 0s', 'rpo: 1s')}accepted:\n{''.join(entries)}", encoding="utf-8")
 
     verdict = judge(command, path)
 

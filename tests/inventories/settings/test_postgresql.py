@@ -43,7 +43,7 @@ def test_two_dr_servers_share_one_etcd_member() -> None:
 
 def test_sync_and_strict_settings_reach_patroni() -> None:
     """`sync: none` is asynchronous, and a strict tier is strict only at the active sites."""
-    plain = variables(citizen_db=clouds.service("postgresql"))
+    plain = variables(citizen_db=clouds.service("postgresql", sync="none"))
     data = clouds.topology()
     data["tiers"]["critical"]["strict"] = True
     strict = derive_inventory(clouds.hosts(data)).variables

@@ -16,6 +16,7 @@ zones:
 management: 10.251.0.0/16
 tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  two-sites: {rto: 60s, rpo: 5m, gbt20988: 5}
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:
@@ -23,7 +24,7 @@ services:
   quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}}
   entrance: {kind: dns, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, ttl: 5s}
   packages: {kind: repository, tier: critical, department: town-hall, placement: {north: 1, away: 1}}
-  files: {kind: object-store, tier: critical, department: town-hall, placement: {north: 1, away: 1}, volume_gb: 20}
+  files: {kind: object-store, tier: two-sites, department: town-hall, placement: {north: 1, away: 1}, volume_gb: 20}
   permits:
     kind: app
     tier: critical

@@ -15,12 +15,13 @@ zones:
   edge: {cidr: 10.177.0.0/20, kind: edge}
 management: 10.252.0.0/16
 tiers:
+  lenient: {rto: 60s, rpo: 5m, gbt20988: 5}
   critical: {rto: 60s, rpo: 0s, gbt20988: 6}
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:
   records: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1, away: 1}, sync: city}
-  archive: {kind: postgresql, tier: critical, department: town-hall, placement: {north: 1, south: 1}, sync: city}
+  archive: {kind: postgresql, tier: lenient, department: town-hall, placement: {north: 1, south: 1}, sync: city}
   quorum: {kind: etcd, tier: critical, department: town-hall, placement: {north: 2, south: 2, away: 1}}
   entrance: {kind: dns, tier: critical, department: town-hall, placement: {north: 1, south: 1}, ttl: 5s}
   permits:

@@ -95,6 +95,7 @@ def random_city(seed: int) -> dict[str, Any]:
     data = _topology(random)
     sites = tuple(data["sites"])
     data["tiers"]["only"] |= {"rto": random.choice(("9999d", "60s", "60s", "24s")), "strict": random.random() < 0.1}
+    data["tiers"]["only"]["rpo"] = "1h"  # few random placements could keep an RPO of 0
     data["images"] = {"debian-12": {"file": "images/debian-12.raw"}}
     large_quota = {"vcpus": 900, "ram_gb": 900, "disk_gb": 9000, "servers": 900, "security_group_rules": 9000}
     data["departments"] = {name: {"quota": large_quota} for name in ("town", "port", "roads")}

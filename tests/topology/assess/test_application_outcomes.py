@@ -21,7 +21,7 @@ from topology.formats.assessment_report import AssessmentReport
 from topology.model import Cloud
 
 SINGLE_INSTANCE = {**town.MANAGED, "run": "one"}
-ASYNCHRONOUS = {"services.db.sync": None}
+ASYNCHRONOUS = {"services.db.sync": "none"}
 
 
 def predict(

@@ -85,7 +85,7 @@ def test_a_cut_between_the_active_sites_elects_nobody(cloud) -> None:
 def test_a_database_that_drills_show_to_be_faster_does_not_hide_the_cache(tmp_path) -> None:
     """The database is asynchronous, so the loss of a standby costs no time."""
     changes = {
-        "services.db.sync": None,
+        "services.db.sync": "none",
         "services.caches": {"kind": "redis", "department": "platform", "placement": town.EVERY_SITE},
         "services.names.ttl": "2s",
     }

@@ -88,7 +88,7 @@
 - {finding: T721 services.db.tier, edit: {services.db.tier: standard}}
 - {finding: T721 services.db.tier, edit: {services.db.tier: null}}
 - {finding: T721 departments.land.applications.maps.tier, edit: {departments.land.applications.maps.tier: spare}}
-- {finding: T722 tiers.critical.strict, edit: {tiers.critical.strict: null}}
+- {finding: T722 tiers.critical.strict, edit: {tiers.critical.strict: null, tiers.critical.rpo: 1s}}
 - {finding: T722 tiers.critical.failover, edit: {tiers.critical.failover: lease}}
 - {finding: T722 services.db.sync, edit: {services.db.sync: none}}
 - {finding: T739 sites.a.power_off, edit: {sites.a.power_off.query: [/opt/other, is-off]}}

@@ -64,7 +64,7 @@ size-limit-removed: {stopped: T734, set: {app.needs.db.size_gb: null}}
 duct-removed: {stopped: T725, set: {links.1.duct: null}}
 links-share-everything: {stopped: T725, set: {links.1.duct: d1, links.1.carrier: carrier-a}}
 power-feed-removed: {stopped: T725, set: {sites.west.power: null}}
-slow-failover: {stopped: T722, set: {tiers.critical.failover: null}}
+slow-failover: {stopped: T722, set: {tiers.critical.failover: lease}}
 new-power-control: {stopped: T739, set: {sites.east.power_off: {command: [/opt/power, "off"], query: [/usr/bin/ping]}}}
 spare-link-of-the-same-carrier: {stopped: T502, set: {links.+: {between: [east, remote], kind: vpn, latency_ms: 20, bandwidth_mbps: 200, carrier: carrier-a}}}
 clients-in-a-zone: {set: {health.archive: &archive {clients: [extranet], tier: critical, needs: {db: {database: records, size_gb: 1}}}}}
