@@ -46,7 +46,8 @@ def probe_fleet(
     results: dict[Callable[..., Any], dict[Any, Any]] = {}
     for (reader, key), answer in answers.items():
         results.setdefault(reader, {})[key] = answer
-    return Readings(results, {host: spent for host, spent in durations.copy().items() if spent > SLOW_SECONDS})
+    slow = {host.name: spent for host in fleet.hosts if (spent := durations.get(host.name, 0.0)) > SLOW_SECONDS}
+    return Readings(results, slow)
 
 
 def _run_timed(

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 class ProbeCall(NamedTuple):
     """One planned call of a probe function: `reader(*args)`.
 
-    The result is stored under `key`, which is the host name or a tuple that starts with the host name.
+    The result is stored under `key`, which is the host name or a tuple that starts with the host name. A probe that
+    compares the hosts of a cluster uses the cluster's name.
     """
 
     reader: Callable[..., Any]

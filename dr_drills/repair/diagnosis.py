@@ -45,6 +45,7 @@ OPERATOR_RULES = {
     "S14": DEPLOY_COMMAND,
     "S15": DEPLOY_COMMAND,
     "S23": DEPLOY_COMMAND,
+    "S29": "",
     "S37": "",
     "S38": "",
     "S39": "",

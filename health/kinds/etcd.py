@@ -1,4 +1,4 @@
-"""Health rules and a smoke test for etcd clusters: leader, quorum, alarms, free space and access filters."""
+"""Health rules and a smoke test for etcd clusters: quorum, equal data, alarms, free space and access filters."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from govcloud.text import Text
 from health.findings import HealthFinding, failed, probe_failure, unknown
 from health.probes import etcd
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
+from health.probes.etcd_hashes import read_member_hashes
 from health.probes.exporter import HostReading, read_host
 from health.probes.http_client import ProbeClient
 from health.readings import Readings
@@ -27,16 +28,21 @@ from inventories.fleet import Fleet, Host
 NOSPACE_ALARM = "NOSPACE"
 """The alarm etcd raises when its data exceeds the quota; it then refuses writes until the alarm is disarmed."""
 MAX_QUOTA_USAGE = 0.8
+NOT_HASHED = Unknown(Text("it answered too late, or had no leader", "该成员应答过慢，或没有领导者"))
 
 
 @dataclass(frozen=True)
 class EtcdView:
-    """The status of one etcd cluster: its members in inventory order, their quotas in bytes, and their hosts."""
+    """The status of one etcd cluster: its members in inventory order, their quotas in bytes, and their hosts.
+
+    `hashes` has the hash of each member's data at one revision, and is None if the members were not compared.
+    """
 
     name: str
     members: dict[str, EtcdReading | Unknown]
     quotas: Mapping[str, float | Unknown | None] = field(default_factory=dict)
     hosts: Mapping[str, HostReading | Unknown] = field(default_factory=dict)
+    hashes: Mapping[str, str | Unknown] | Unknown | None = None
     kind: str = "etcd"
 
     @property
@@ -80,6 +86,14 @@ class EtcdView:
         )
 
     @property
+    def diverged(self) -> tuple[str, ...]:
+        """Return the members whose data differs from the majority's, or all that differ if no majority agrees."""
+        hashes = self.hashes if isinstance(self.hashes, Mapping) else {}
+        known = {host: digest for host in self.following if isinstance(digest := hashes.get(host), str)}
+        counts = Counter(known.values())
+        return tuple(host for host, digest in known.items() if len(counts) > 1 and counts[digest] < self.quorum)
+
+    @property
     def quorum_margin(self) -> int | None:
         """Return how many healthy members can fail before quorum is lost; None if there is no confirmed quorum."""
         margin = len(self.following) - self.quorum
@@ -87,12 +101,9 @@ class EtcdView:
 
     @property
     def may_lose(self) -> int | None:
-        """Return how many member failures the cluster tolerates; 0 during a NOSPACE alarm, which blocks all writes."""
-        return (
-            0
-            if any(NOSPACE_ALARM in alarm for reading in self.responding.values() for alarm in reading.alarms)
-            else self.quorum_margin
-        )
+        """Return how many member failures the cluster tolerates; 0 if it is full or its members have diverged."""
+        is_full = any(NOSPACE_ALARM in alarm for reading in self.responding.values() for alarm in reading.alarms)
+        return 0 if is_full or self.diverged else self.quorum_margin
 
     @property
     def versions(self) -> tuple[str, ...]:
@@ -105,7 +116,7 @@ class EtcdView:
         return tuple(host for host, one in readings if isinstance(one, HostReading) and one.etcd_filter_up is None)
 
     def summary(self) -> Text:
-        healthy, total = len(self.following), len(self.members)
+        healthy, total = len(self.following) - len(self.diverged), len(self.members)
         state = Text(
             f"leader {self.leader or '?'}; {healthy} of {total} agree",
             f"领导者 {self.leader or '?'}；{total} 个中 {healthy} 个一致",
@@ -134,6 +145,9 @@ class EtcdView:
 def _list_probes(fleet: Fleet, web: ProbeClient) -> Iterator[ProbeCall]:
     for reader in (read_etcd, read_quota):
         yield from probe_hosts_running(reader, Component.ETCD)(fleet, web)
+    for name, servers in fleet.etcd_clusters().items():
+        if len(servers) > 1:
+            yield ProbeCall(read_member_hashes, name, (web, {server.name: server.address for server in servers}))
 
 
 def list_etcd_views(fleet: Fleet, readings: Readings) -> Iterator[EtcdView]:
@@ -146,7 +160,7 @@ def list_etcd_views(fleet: Fleet, readings: Readings) -> Iterator[EtcdView]:
         }
         members = {server.name: readings.of(read_etcd)[server.name] for server in servers}
         hosts = {host: reading for host, reading in readings.of(read_host).items() if host in members}
-        yield EtcdView(name, members, quotas, hosts)
+        yield EtcdView(name, members, quotas, hosts, readings.of(read_member_hashes).get(name))
 
 
 def _check_quorum(view: EtcdView) -> Iterator[HealthFinding]:
@@ -182,6 +196,37 @@ def _check_members(view: EtcdView) -> Iterator[HealthFinding]:
             yield failed(host, "the member has no leader", "该成员没有领导者")
         elif host not in view.following:
             yield failed(host, "the member follows a different leader than the others", "跟随的领导者与其他成员不同")
+
+
+def check_member_data(view: EtcdView) -> Iterator[HealthFinding]:
+    """Report the members that have diverged, or could not be compared although all members follow the leader."""
+    page = "docs/runbooks/troubleshooting.md#diverged-etcd-members"
+    compared = view.hashes if isinstance(view.hashes, Mapping) else {}
+    has_majority = any(isinstance(compared.get(host), str) for host in {*view.following} - {*view.diverged})
+    if view.diverged and not has_majority:
+        hosts = ", ".join(view.diverged)
+        yield failed(
+            "",
+            f"these etcd members hold different data, and no majority agrees: {hosts}. See {page}",
+            f"以下 etcd 成员的数据不一致，且没有一致的多数派：{hosts}。参见 {page}",
+        )
+        return
+    data = f"/var/lib/etcd/{view.name}"
+    commands = f"sudo systemctl stop etcd && sudo mv -T {data} {data}.diverged"
+    for host in view.diverged:
+        yield failed(
+            host,
+            f"the etcd member's data differs from the majority's. On this host, run `{commands}`. "
+            "Then run `govcloud recover`, which replaces the member",
+            f"该 etcd 成员的数据与多数派不一致。请在该主机上执行 `{commands}`，再执行 `govcloud recover` 替换该成员",
+        )
+    if view.hashes is None or len(view.following) < len(view.members):  # S13 reports the missing members
+        return
+    for host in view.members:
+        result = view.hashes if isinstance(view.hashes, Unknown) else compared.get(host, NOT_HASHED)
+        if isinstance(result, Unknown):
+            why = result.reason
+            yield unknown(host, Text(f"the member's data was not compared: {why.en}", f"未能比对成员数据：{why.zh}"))
 
 
 def _check_alarms(view: EtcdView) -> Iterator[HealthFinding]:
@@ -240,19 +285,11 @@ def _verify_write_and_read(tools: SmokeTestContext, writer: Host, reader: Host) 
     key, value = f"/govcloud/verify/{secrets.token_hex(8)}", secrets.token_hex(8)
     etcd.put(tools.web, writer.address, key, value)
     read_back = etcd.get(tools.web, reader.address, key)
-    revisions = {etcd.read_revision(tools.web, member.address, key) for member in (writer, reader)}
     deleted = etcd.delete(tools.web, writer.address, key)
     if read_back != value or not deleted:
         raise SmokeTestFailed(
             f"the test key could not be read through {reader.name}, or not deleted",
             f"测试键无法经 {reader.name} 读出，或未能删除",
-        )
-    if len(revisions) > 1:
-        raise SmokeTestFailed(
-            f"{writer.name} and {reader.name} hold different data, so a failover is unsafe:"
-            " see 'Diverged etcd members' in docs/runbooks/troubleshooting.md",
-            f"{writer.name} 与 {reader.name} 的数据不一致，故障切换不安全："
-            "见 docs/runbooks/troubleshooting.md 的“Diverged etcd members”",
         )
     return Text(
         f"a test key was written, read through {reader.name} and deleted", f"测试键已写入、经 {reader.name} 读出并删除"
@@ -283,14 +320,12 @@ RULES = (
         Text("Every etcd member's disk completes writes.", "每个 etcd 成员的磁盘都能完成写入。"),
         lambda view: check_volume_watch(view.hosts, view.kind),
     ),
+    HealthRule("S29", Text("All etcd members hold the same data.", "所有 etcd 成员的数据一致。"), check_member_data),
 )
 SMOKE_TESTS = (
     HealthRule(
         "V06",
-        Text(
-            "Every etcd member serves quorum reads and writes, at the same revision.",
-            "每个 etcd 成员都可完成多数派读写，且修订号一致。",
-        ),
+        Text("Every etcd member serves quorum reads and writes.", "每个 etcd 成员都可完成多数派读写。"),
         _list_etcd_tests,
     ),
 )

@@ -72,18 +72,8 @@ def put(web: ProbeClient, address: str, key: str, value: str) -> None:
 
 def get(web: ProbeClient, address: str, key: str) -> str | None:
     """Read a key through one member (linearizable); return None if it does not exist. Raises NoAnswer."""
-    entry = _read_entry(web, address, key)
-    return b64decode(entry.get("value", "")).decode() if entry else None
-
-
-def read_revision(web: ProbeClient, address: str, key: str) -> int:
-    """Return the revision at which one member last changed a key, or 0 if it has no such key. Raises NoAnswer."""
-    return int(_read_entry(web, address, key).get("mod_revision", 0))
-
-
-def _read_entry(web: ProbeClient, address: str, key: str) -> dict[str, Any]:
     entries = call_etcd(web, address, "kv/range", {"key": encode_base64(key)}).get("kvs")
-    return entries[0] if entries else {}
+    return b64decode(entries[0].get("value", "")).decode() if entries else None
 
 
 def delete(web: ProbeClient, address: str, key: str) -> int:

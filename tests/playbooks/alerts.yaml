@@ -90,6 +90,11 @@ EtcdAlarm:
   probe_failed_due_to_regex{job="etcd-alarms"}: [0, 1]
 EtcdFilterDown:
   govcloud_etcd_filter_up: [1, 0]
+EtcdMembersDiffer:
+  etcd_mvcc_current_revision{instance="a"}: [10+5, 10]
+  etcd_mvcc_current_revision{instance="b"}: [9+5, 9]
+  etcd_server_has_leader{instance="a"}: 1
+  etcd_server_has_leader{instance="b"}: 1
 EtcdNearlyFull:
   etcd_mvcc_db_total_size_in_bytes: [79, 81]
   etcd_server_quota_backend_bytes: 100

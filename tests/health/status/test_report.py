@@ -216,6 +216,7 @@ def test_every_rule_has_a_unique_id_and_a_failing_case() -> None:
     covered |= {"S95", "S96"}  # in test_data_flows.py
     covered |= {"S20", "S57", "S92", "S93", "S94", "S97", "S98", "S76"}  # in test_stalls.py
     covered |= {f"S{number}" for number in range(42, 51)}  # in kinds/test_mysql.py and kinds/test_redis.py
+    covered |= {"S29"}  # in kinds/test_etcd_hashes.py
     covered |= {"S75"}  # in test_hosts.py
     covered |= {"S73", "S74"}  # in test_upkeep.py
     covered |= {f"S{number}" for number in range(32, 40)}  # in test_applications.py

@@ -21,8 +21,8 @@ import topology
 from dr_drills.drills import scenarios
 from govcloud.home import get_state_directory
 from govcloud.polling import poll
-from health.probes import etcd
 from health.probes.credentials import ProbeCredentials
+from health.probes.etcd_hashes import read_member_hashes
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
 from inventories.loading import open_inventory
@@ -108,13 +108,9 @@ class DeployedCity:
         raise AssertionError(status.text)
 
     def assert_etcd_members_agree(self) -> None:
-        """Members with different histories store the same write at different revisions."""
-        key = "/govcloud/test/agreement"
         for members in self.fleet.etcd_clusters().values():
-            etcd.put(self.web, members[0].address, key, "1")
-            revisions = {one.name: etcd.read_revision(self.web, one.address, key) for one in members}
-            etcd.delete(self.web, members[0].address, key)
-            assert len(set(revisions.values())) == 1, revisions
+            hashes = read_member_hashes(self.web, {one.name: one.address for one in members})
+            assert len(members) == 1 or list(hashes.values()) == [str(hashes[members[0].name])] * len(members), hashes
 
     @cached_property
     def fleet(self) -> Fleet:

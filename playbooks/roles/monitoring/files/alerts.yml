@@ -557,6 +557,19 @@ groups:
           action: "Run `govcloud recover` to restart `govcloud-etcd-filter`. Clients use the other members meanwhile."
           action_zh: "执行 `govcloud recover` 重启 `govcloud-etcd-filter`。在此期间，客户端会使用其他成员。"
           runbook_url: docs/reference/alerts.md#etcdfilterdown
+      - alert: EtcdMembersDiffer
+        # The members are scraped at different times, so one differs only if it trails another for the whole window.
+        expr: >-
+          max by (service, cluster) (min_over_time(etcd_mvcc_current_revision[1m]))
+          > min by (service, cluster) (max_over_time(etcd_mvcc_current_revision[1m]) and etcd_server_has_leader == 1)
+        for: 5m
+        labels: {rule: S29, severity: critical}
+        annotations:
+          summary: "The members of etcd cluster {{ $labels.cluster }} stay at different revisions"
+          summary_zh: "etcd 集群 {{ $labels.cluster }} 各成员的修订号持续不一致"
+          action: "Run `govcloud status`. It compares the members' data, and names the diverged member and its repair."
+          action_zh: "执行 `govcloud status`。该命令会比对各成员的数据，并给出不一致的成员及修复方法。"
+          runbook_url: docs/reference/alerts.md#etcdmembersdiffer
       - alert: EtcdNearlyFull
         expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
         labels: {rule: S15, severity: warning}

@@ -5,10 +5,9 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -23,10 +22,9 @@ from dr_drills.failover.actions.etcd import (
 from dr_drills.failover.actions.tools import ActionTools
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
-from health.kinds.etcd import _verify_write_and_read
 from health.probes import etcd as etcd_probe
 from health.probes.etcd import call_etcd, get, put
-from health.smoke_tests.runner import SmokeTestFailed
+from health.probes.etcd_hashes import read_member_hashes
 from inventories.fleet import Host
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.fakes import FakeCommandRunner
@@ -130,7 +128,7 @@ def test_forced_cluster_readmits_both_lost_members(store: EtcdCluster) -> None:
 def test_rejoined_members_have_the_last_write_of_a_killed_survivor(
     store: EtcdCluster, monkeypatch: pytest.MonkeyPatch, *, takes_snapshot: bool
 ) -> None:
-    """Without the snapshot they lack it, and the smoke test notices."""
+    """Without the snapshot they lack it, and their hashes differ."""
     if not takes_snapshot:
         monkeypatch.setattr(etcd, "FORCE_SCRIPT", etcd.FORCE_SCRIPT.replace("ETCD_SNAPSHOT_COUNT=1", ""))
     client = store.tools.create_client(10)
@@ -147,8 +145,9 @@ def test_rejoined_members_have_the_last_write_of_a_killed_survivor(
 
     pair = [replace(store.places[site], address=store.address(site)) for site in ("anxi", "donghai")]
     assert [get(client, one.address, "key") for one in pair] == ["last", "last" if takes_snapshot else None]
-    with nullcontext() if takes_snapshot else pytest.raises(SmokeTestFailed):
-        _verify_write_and_read(SimpleNamespace(web=client), *pair)
+    hashes = read_member_hashes(client, {one.name: one.address for one in pair})
+    assert [type(one) for one in hashes.values()] == [str, str]
+    assert len(set(hashes.values())) == (1 if takes_snapshot else 2)
 
 
 def test_site_with_two_members_forces_one_and_readds_other(store: EtcdCluster) -> None:
