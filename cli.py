@@ -25,11 +25,11 @@ from commands.registration import (
     create_app,
     run_and_exit,
 )
-from commands.secrets_group import secrets
 from commands.state.group import state
 from commands.status.options import Isolation, Publish, Readiness
 from commands.terminal import create_terminal
 from commands.usage.group import Minutes, register_usage_commands
+from commands.viewer_certificate import secrets
 from govcloud.console import Console
 
 app = create_app(ROOT_HELP)

@@ -1,7 +1,8 @@
-"""Who may see the dashboard: anyone on this machine's loopback, and elsewhere only with a token over TLS."""
+"""Who may see the dashboard: only those who have its token, which needs TLS on any address but loopback."""
 
 from __future__ import annotations
 
+import secrets
 import socket
 import ssl
 from base64 import b64decode
@@ -10,7 +11,6 @@ from dataclasses import dataclass, field
 from hmac import compare_digest
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
-from urllib.parse import urlsplit
 
 from govcloud.errors import InputInvalid, OutsideFailed, WrongUsage
 from govcloud.text import Text
@@ -20,20 +20,28 @@ MIN_TOKEN_LENGTH = 16
 
 @dataclass(frozen=True)
 class DashboardAccess:
-    """Where the dashboard listens, and what it requires of a viewer."""
+    """Where the dashboard listens, and the token that it requires of a viewer.
+
+    A token from a file is the password of a login. A generated one is the first part of every path instead, because
+    browsers send a cookie to all ports of a host, including those of the machine's other users.
+    """
 
     address: IPv4Address | IPv6Address
     port: int
-    token: str = field(default="", repr=False)
+    token: str = field(repr=False)
+    is_generated: bool = False
     certificate: Path | None = None
     key: Path | None = None
 
-    def admits(self, host_header: str, authorization: str) -> bool:
-        """Without a token, refuse other host names: a web site could otherwise point its own name at loopback."""
+    @property
+    def root(self) -> str:
+        """The path under which the pages are served, without a final slash."""
+        return f"/{self.token}" if self.is_generated else ""
+
+    def admits(self, path: str, authorization: str) -> bool:
         with suppress(ValueError):
-            if not self.token:
-                host = urlsplit(f"//{host_header}").hostname or ""
-                return host == "localhost" or ip_address(host).is_loopback
+            if self.is_generated:
+                return compare_digest(path[1:].partition("/")[0].encode(), self.token.encode())
             return compare_digest(b64decode(authorization.partition(" ")[2]).partition(b":")[2], self.token.encode())
         return False
 
@@ -51,7 +59,8 @@ class DashboardAccess:
                 fix=Text("choose another --port, or an address of this machine", "请另选 --port，或改用本机的地址"),
             ) from error
         name = socket.gethostname() if self.address.is_unspecified else host
-        return listener, f"{'https' if self.certificate else 'http'}://{name}:{listener.getsockname()[1]}/"
+        scheme = "https" if self.certificate else "http"
+        return listener, f"{scheme}://{name}:{listener.getsockname()[1]}{self.root}/"
 
 
 def check_access_options(
@@ -76,7 +85,8 @@ def check_access_options(
         )
     if certificate or key:
         _check_certificate(certificate, key)
-    return DashboardAccess(address, port, _read_token(token_file) if token_file else "", certificate, key)
+    token = _read_token(token_file) if token_file else secrets.token_hex(MIN_TOKEN_LENGTH)
+    return DashboardAccess(address, port, token, token_file is None, certificate, key)
 
 
 def _read_token(file: Path) -> str:

@@ -19,10 +19,11 @@ commands = typer.Typer()
 _HELP = CommandHelp(
     Text(
         "Serve a live, read-only web page of health, drills and reports.\n\n"
-        "Any address but loopback needs --token-file, --tls-cert and --tls-key. Viewers then log in with any user "
-        "name, and the token as the password.",
+        "The printed address contains a new token. With --token-file, viewers instead log in with any user name, and "
+        "that token as the password. Any address but loopback needs --token-file, --tls-cert and --tls-key.",
         "提供实时只读网页，显示健康状况、演练和报告。\n\n"
-        "监听回环地址以外的地址时，必须给出 --token-file、--tls-cert 和 --tls-key。登录时用户名任意，密码为令牌。",
+        "输出的地址中含有新生成的令牌。若给出 --token-file，则改为登录：用户名任意，密码为该令牌。"
+        "监听回环地址以外的地址时，必须给出 --token-file、--tls-cert 和 --tls-key。",
     ),
     (
         f"govcloud dashboard {EXAMPLE_TOPOLOGY}",

@@ -14,7 +14,7 @@ from starlette.middleware import Middleware
 from starlette.middleware.base import BaseHTTPMiddleware, RequestResponseEndpoint
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, PlainTextResponse, Response
-from starlette.routing import Route
+from starlette.routing import Mount, Route
 
 from commands.dashboard.access import DashboardAccess
 from commands.dashboard.page import render_dashboard
@@ -54,17 +54,17 @@ def create_application(monitor: CloudMonitor, access: DashboardAccess, lang: str
         return PlainTextResponse("This machine has no such report. 本机没有该报告。", 404)
 
     async def guard(request: Request, call_next: RequestResponseEndpoint) -> Response:
-        if access.admits(request.headers.get("host", ""), request.headers.get("authorization", "")):
+        if access.admits(request.scope["path"], request.headers.get("authorization", "")):
             response = await call_next(request)
-        elif access.token:
+        elif not access.is_generated:
             challenge = {"WWW-Authenticate": 'Basic realm="govcloud"'}
             response = PlainTextResponse(
                 "Log in with the token as the password. 请以令牌作为密码登录。", 401, challenge
             )
         else:
             response = PlainTextResponse(
-                "Open this page as localhost. Behind a proxy, start the dashboard with --token-file. "
-                "请通过 localhost 访问本页。若经代理访问，请在启动时加上 --token-file。",
+                "Open the whole address that `govcloud dashboard` printed; it changes at each start. "
+                "请打开 `govcloud dashboard` 输出的完整地址；该地址每次启动都会变化。",
                 403,
             )
         for name, value in HEADERS.items():
@@ -77,7 +77,9 @@ def create_application(monitor: CloudMonitor, access: DashboardAccess, lang: str
         _build_asset_route("text/css", "style.css", "dashboard.css"),
         _build_asset_route("text/javascript", "dashboard.js"),
     ]
-    return Starlette(routes=routes, middleware=[Middleware(BaseHTTPMiddleware, dispatch=guard)])
+    return Starlette(
+        routes=[Mount(access.root, routes=routes)], middleware=[Middleware(BaseHTTPMiddleware, dispatch=guard)]
+    )
 
 
 def _build_asset_route(media_type: str, *names: str) -> Route:

@@ -36,12 +36,12 @@ def test_unsafe_or_unusable_options_are_refused(tmp_path, listen, token, has_cer
     assert TOKEN not in caught.value.say("en")
 
 
-def test_only_loopback_names_are_admitted_without_a_token():
-    """A browser sends another name after DNS rebinding."""
-    access = check_access_options("localhost", 0, None, None, None)
-    hosts = ["localhost:9", "127.0.0.1", "[::1]:8470", "localhost.example", "127.0.0.1.example", "[", ""]
+def test_each_start_generates_a_token_that_every_path_needs():
+    """Other users of the machine can reach loopback too."""
+    access, other = (check_access_options("localhost", 0, None, None, None) for _ in range(2))
+    paths = [access.root, f"{access.root}/reports/x", "/", "", f"{access.root[:-1]}/", f"{other.root}/", "/é\udcff"]
 
-    assert [host for host in hosts if access.admits(host, "")] == hosts[:3]
+    assert [path for path in paths if access.admits(path, "")] == paths[:2]
 
 
 def test_only_the_whole_token_is_admitted(tmp_path):
@@ -50,7 +50,7 @@ def test_only_the_whole_token_is_admitted(tmp_path):
     access = check_access_options("::1", 0, file, None, None)
     logins = [f"Basic {b64encode(one.encode()).decode()}" for one in (f"值班:{TOKEN}", f"a:{TOKEN[:-1]}", "a:")]
 
-    assert [one for one in (*logins, "", "Basic é", "Basic a") if access.admits("localhost", one)] == logins[:1]
+    assert [one for one in (*logins, "", "Basic é", "Basic a") if access.admits("/", one)] == logins[:1]
 
 
 def test_port_in_use_is_reported():

@@ -24,8 +24,9 @@ MARKUP = '<img src=x onerror="alert(1)">{{ 7 * 7 }}'
 
 def send(monitor, *paths, method="GET"):
     async def send_all():
-        application = create_application(monitor, check_access_options("127.0.0.1", 0, None, None, None), "en")
-        async with httpx.AsyncClient(transport=httpx.ASGITransport(application), base_url="http://localhost") as client:
+        access = check_access_options("127.0.0.1", 0, None, None, None)
+        transport = httpx.ASGITransport(create_application(monitor, access, "en"))
+        async with httpx.AsyncClient(transport=transport, base_url=f"http://localhost{access.root}") as client:
             return await asyncio.gather(*(client.request(method, path) for path in paths))
 
     return asyncio.run(send_all())
@@ -49,11 +50,11 @@ def test_fifty_viewers_cause_no_probe(monitor):
     assert send(monitor, "/", method="POST")[0].status_code == 405
 
 
-def test_a_proxied_request_is_told_to_use_a_token(monitor):
-    """A proxy passes on its own host name."""
-    (response,) = send(monitor, "http://dashboard.example/")
+def test_no_route_is_served_without_the_generated_token(monitor):
+    """The refusal says where the token is."""
+    responses = send(monitor, *(f"http://localhost/{path}" for path in ("", "dashboard.js", "reports/one")))
 
-    assert (response.status_code, response.text.count("--token-file")) == (403, 2)
+    assert [(one.status_code, one.text.count("govcloud dashboard")) for one in responses] == [(403, 2)] * 3
 
 
 def test_only_the_reports_of_known_runs_are_served(monitor):

@@ -4,7 +4,7 @@ monitoring_tls_client: "{{ monitoring_tls | combine({'ca_file': '/etc/govcloud/t
 monitoring_tls_mutual: "{{ monitoring_tls | combine({'client_ca_file': '/etc/govcloud/tls/ca.crt', 'client_auth_type': 'RequireAndVerifyClientCert'}) }}"
 monitoring_files:
   - {path: /etc/prometheus/targets.json, content: "{{ monitoring_targets | to_nice_json }}"}
-  - {path: /etc/prometheus/web.yml, content: "{{ {'tls_server_config': monitoring_tls} | to_nice_yaml }}"}
+  - {path: /etc/prometheus/web.yml, content: "{{ {'tls_server_config': monitoring_tls_mutual} | to_nice_yaml }}"}
   - {path: /etc/prometheus/alertmanager/web.yml, content: "{{ {'tls_server_config': monitoring_tls_mutual} | to_nice_yaml }}"}
   - path: /etc/prometheus/alertmanager/cluster.yml
     content: "{{ {'tls_server_config': monitoring_tls_mutual, 'tls_client_config': monitoring_tls_client} | to_nice_yaml }}"
