@@ -29,6 +29,7 @@ from operations.restore.plan import BaseBackup
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService, build_choice_error
+from operations.restore.write_hold import NOT_MANAGED, WriteHold, list_program_hosts
 from topology.derived.applications import find_application
 
 BESIDE_PREFIX = "govcloud-restored-"
@@ -120,6 +121,8 @@ def restore_application(
         marker = RestoreMarker(service.home, service.name, request.path)
         if request.put_back and report.changes:
             approve_changes(service, request, report)
+            if data.accounts and any(one.digest for one in databases) and not list_program_hosts(service):
+                service.note(NOT_MANAGED)
             confirm()
         is_repeat = marker.exists()
         if request.put_back and (report.changes or is_repeat):
@@ -143,19 +146,24 @@ def _put_back(
     databases: list[ComparedDatabase],
     report: RestoreReport,
 ) -> None:
-    """Files come back before the databases and again after them, and new files leave last."""
+    """Files come back before the databases and again after them, and new files leave last.
+
+    A managed program that has both is stopped from the first swap of a database until the files match it.
+    """
     began = [(one, _put_back_files(tool, one, report)) for one in compared if one.differ]
-    for database in databases:
-        database.put_back()
-    if any(one.digest for one in databases):
-        try:
-            for change in compared:
-                _reconcile_files(service, tool, change, report)
-        finally:
-            _flush_caches(service)
-    for change, until in began:
-        # A file that is newer than the comparison may belong to a row of a database that was not replaced.
-        _remove_new_files(service, tool, change, change.compared_at or until, report)
+    with WriteHold(service) as hold:
+        for database in databases:
+            database.put_back(hold.begin if compared else lambda: None)
+        if any(one.digest for one in databases):
+            try:
+                for change in compared:
+                    _reconcile_files(service, tool, change, report)
+            finally:
+                _flush_caches(service)
+        for change, until in began:
+            # A file that is newer than the comparison may belong to a row of a database that was not replaced.
+            _remove_new_files(service, tool, change, change.compared_at or until, report)
+        hold.end()
 
 
 def _group_databases(service: RestoreService, data: ApplicationData) -> list[tuple[RestoreService, list[str]]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import math
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from functools import partial
@@ -174,8 +174,15 @@ def _plan_replacement(
     return ComparedDatabase(digest, partial(_put_back, service, host, entries, report))
 
 
-def _put_back(service: RestoreService, host: str, entries: list[PlannedChange], report: RestoreReport) -> None:
+def _put_back(
+    service: RestoreService,
+    host: str,
+    entries: list[PlannedChange],
+    report: RestoreReport,
+    before_swap: Callable[[], None] = lambda: None,
+) -> None:
     for entry in entries:
+        before_swap()  # the host loads and swaps in one action
         service.note(Text(f"{host}: loading into {entry.database}", f"{host}：正在载入 {entry.database}"))
         entry.state = "unknown"
         report.save()

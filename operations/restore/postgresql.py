@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
@@ -119,6 +119,7 @@ def _put_back(
     scratch: ScratchCopy,
     changes: list[tuple[RestoreChange, PlannedChange]],
     report: RestoreReport,
+    before_swap: Callable[[], None] = lambda: None,
 ) -> None:
     if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
         raise build_no_primary_error(service)
@@ -130,14 +131,20 @@ def _put_back(
         entry.state = "unknown"
         report.save()
         try:
-            entry.kept = copy_to_primary(service, scratch, primary, request)
-        except (OutsideFailed, KeyboardInterrupt):
+            entry.kept = copy_to_primary(service, scratch, primary, request, before_swap)
+        except (OutsideFailed, GateRefused, KeyboardInterrupt):
             entry.state = "not-done"
             raise
         entry.state = "done"
 
 
-def copy_to_primary(service: RestoreService, scratch: ScratchCopy, primary: str, request: dict[str, Any]) -> list[str]:
+def copy_to_primary(
+    service: RestoreService,
+    scratch: ScratchCopy,
+    primary: str,
+    request: dict[str, Any],
+    before_swap: Callable[[], None] = lambda: None,
+) -> list[str]:
     """Have the primary fetch and load a dump of the restored copy. Return where the replaced data is kept.
 
     Raises:
@@ -155,6 +162,7 @@ def copy_to_primary(service: RestoreService, scratch: ScratchCopy, primary: str,
             sender.send(source | wanted | {"peer": primary, "share": request.get("share")})
             loader.send(request | {"source": source | sender.receive()})
             loader.receive()
+            before_swap()
             is_confirmed = True
             loader.send("commit")
             return list(loader.receive())

@@ -37,7 +37,10 @@ class RestoreRequest:
 
 @dataclass(frozen=True)
 class ComparedDatabase:
-    """A restored copy: the hash of the changes that make the live data match it, and the call that makes them."""
+    """A restored copy: the hash of the changes that make the live data match it, and the call that makes them.
+
+    The optional argument of `put_back` is called before a live database is replaced, as late as the engine allows.
+    """
 
     digest: str | None
-    put_back: Callable[[], None]
+    put_back: Callable[..., None]

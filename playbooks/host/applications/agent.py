@@ -32,6 +32,7 @@ from playbooks.host.applications.proxy import ProxyControl
 from playbooks.host.applications.settings import HostPaths, Settings
 from playbooks.host.applications.supervisor import Hold, Phase, SupervisedHost, Supervisor
 from playbooks.host.applications.unit_files import job_timer_name
+from playbooks.host.files import try_lock
 from playbooks.host.systemd import notify_ready, notify_watchdog
 
 STEADY_STEP_S, CHANGING_STEP_S = 1.0, 0.4
@@ -129,7 +130,10 @@ def _start_thread(run: Callable[[], None]) -> threading.Thread:
 
 
 def read_hold(paths: HostPaths) -> Hold | None:
-    """Return why the program must stay stopped (an update is running, or has failed), or None if it may run."""
+    """Return why the program must stay stopped (a restore, or an update that runs or has failed), or None."""
+    with try_lock(paths.restore_lock) as is_free:
+        if not is_free:
+            return Hold.RESTORING
     if not paths.hold.exists():
         return None
     with paths.installer_lock.open("a") as lock:

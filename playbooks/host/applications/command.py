@@ -108,6 +108,14 @@ def run_folder_command(settings: Settings, command: str, key: str) -> int:
     return 0
 
 
+def run_hold(paths: HostPaths) -> None:
+    from playbooks.host.applications.restore_hold import hold_program  # noqa: PLC0415 - see the module's docstring
+    from playbooks.host.backup.restore_supervision import open_channel  # noqa: PLC0415 - as above
+
+    with open_channel() as channel:
+        hold_program(paths, channel)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="govcloud-application", description="Runs a department's application.")
     commands = parser.add_subparsers(dest="command", required=True)
@@ -115,6 +123,7 @@ def main() -> int:
         commands.add_parser(step, help="a step of `govcloud deploy`").add_argument("deployment")
     commands.add_parser("agent", help="supervise the program")
     commands.add_parser("fence", help="kill the program when the agent dies")
+    commands.add_parser("hold", help="keep the program stopped for `govcloud restore`")
     commands.add_parser("job", help="run a scheduled job (called by its systemd timer)").add_argument("name")
     commands.add_parser("mount", help="mount a folder (called by its systemd unit)").add_argument("need")
     commands.add_parser("load", help="store the tar archive on stdin in a folder or bucket").add_argument("need")
@@ -132,15 +141,17 @@ def main() -> int:
         from playbooks.host.applications.agent import run_agent  # noqa: PLC0415 - see the module's docstring
 
         run_agent(load_settings(paths.active), paths)
-        return 0
-    if arguments.command == "fence":
+    elif arguments.command == "hold":
+        run_hold(paths)
+    elif arguments.command == "fence":
         from playbooks.host.applications.fence import run_fence  # noqa: PLC0415 - see the module's docstring
 
         run_fence(load_settings(paths.active), paths)
-        return 0
-    if arguments.command in {"mount", "load"}:
+    elif arguments.command in {"mount", "load"}:
         return run_folder_command(load_settings(paths.active), arguments.command, arguments.need)
-    return run_deployment_step(paths, arguments.command, arguments.deployment)
+    else:
+        return run_deployment_step(paths, arguments.command, arguments.deployment)
+    return 0
 
 
 if __name__ == "__main__":

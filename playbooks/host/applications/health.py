@@ -21,7 +21,7 @@ class Health:
     """The health of one application instance: ready, standby, starting or failed, with the reason.
 
     `/health` returns the fields in HEALTH_KEYS; `/status` returns all fields, for the installer. `is_held` means that
-    the agent has stopped the program for an update, and `is_waiting` that a dependency is unavailable.
+    the agent has stopped the program for an update or a restore, and `is_waiting` that a dependency is unavailable.
     """
 
     state: str

@@ -39,6 +39,8 @@ class HostPaths:
         self.permit = root / "run/govcloud-application/may-run"
         """systemd starts the program's units only while this file exists. Only the agent creates it."""
         self.agent_lock = self.permit.with_name("agent.lock")
+        self.restore_lock = self.permit.with_name("restore.lock")
+        """While a process has this lock the agent keeps the program stopped, because its data is being swapped."""
         self.installer_lock = self.state / "installer.lock"
         self.units = root / "etc/systemd/system"
         self.cgroup = root / "sys/fs/cgroup/govcloud.slice" / PROGRAM_SLICE

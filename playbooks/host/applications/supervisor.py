@@ -41,6 +41,7 @@ class Hold(Enum):
 
     UPDATING = "the program is being installed or updated"
     UPDATE_FAILED = "the last installation or update did not finish"
+    RESTORING = "a restore is replacing the application's data"
     EXITING = "the agent is stopping"
 
 

@@ -81,7 +81,7 @@ def test_a_restore_killed_between_files_and_rows_is_reported_until_it_is_repeate
     assert [one["command"] for one in json.loads(inspector.recover(as_json=True)[1])["warnings"]] == [command]
 
     while_running = []
-    hosts.load = lambda: while_running.append(list_unfinished_restores(hosts.home, PATH))
+    hosts.load = lambda _: while_running.append(list_unfinished_restores(hosts.home, PATH))
     assert (hosts.restore(put_back=True).exit_code, while_running) == (0, [()])
     assert "roads-cases" not in print_status(hosts) + inspector.recover()[1]
 
