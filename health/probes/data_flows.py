@@ -10,8 +10,8 @@ from govcloud.text import Text, make_printable
 MAX_DETAIL_CHARACTERS = 4000
 _RETRY = Text("wait, then try again", "请稍后重试")
 _RESYNC = Text(
-    "save any rows that you need from the target, then run `govcloud flow resync`",
-    "请先保存目标库中需要保留的行，再执行 `govcloud flow resync`",
+    "run `govcloud flow resync`, which saves the replaced rows in govcloud_flows.replaced_rows",
+    "请执行 `govcloud flow resync`；被替换的行将保存到 govcloud_flows.replaced_rows",
 )
 PROBLEMS: dict[str, tuple[Text, Text]] = {
     "busy": (Text("the tables are being copied or compared", "正在复制或比对各表"), _RETRY),

@@ -19,14 +19,22 @@ import psycopg
 from psycopg.types.json import Jsonb
 
 from playbooks.host.database.patroni_limits import Connection
+from playbooks.host.flows.read_only import FUNCTION
 from playbooks.host.flows.settings import FlowProblem, fetch_value
 
 # The grants let the database's owner keep running pg_dump. The records hold no secrets or application data.
-SCHEMA = """
+SCHEMA = f"""
 CREATE SCHEMA IF NOT EXISTS govcloud_flows;
 CREATE TABLE IF NOT EXISTS govcloud_flows.records (name text PRIMARY KEY, value jsonb NOT NULL);
 GRANT USAGE ON SCHEMA govcloud_flows TO PUBLIC;
-GRANT SELECT ON govcloud_flows.records TO PUBLIC
+GRANT SELECT ON govcloud_flows.records TO PUBLIC;
+{FUNCTION};
+CREATE TABLE IF NOT EXISTS govcloud_flows.replaced_rows (saved_at timestamptz, table_name text, old_row text);
+ALTER TABLE govcloud_flows.replaced_rows REPLICA IDENTITY FULL;
+DO $$BEGIN
+    EXECUTE 'GRANT SELECT, DELETE ON govcloud_flows.replaced_rows TO '
+        || (SELECT datdba::regrole FROM pg_database WHERE datname = current_database());
+END$$
 """
 # The message's LSN is the end of a WAL record. A slot that is advanced into a commit record would skip that commit.
 HEARTBEAT = """
@@ -53,8 +61,8 @@ class FlowProgress:
 
 
 def create_records(connection: Connection) -> None:
-    """Create the table that holds the data flows' state in this database, unless it exists."""
-    if not fetch_value(connection, "SELECT to_regclass('govcloud_flows.records')"):
+    """Create the tables that hold the data flows' state and saved rows in this database, unless they exist."""
+    if not fetch_value(connection, "SELECT to_regclass('govcloud_flows.replaced_rows')"):
         with hold_lock(connection, "records"):
             connection.execute(SCHEMA)
 

@@ -13,6 +13,7 @@ from hashlib import sha256
 
 from playbooks.host.database.patroni_limits import Connection
 from playbooks.host.flows.changes import ChangeWriter, StreamBroken
+from playbooks.host.flows.read_only import guard_tables
 from playbooks.host.flows.records import (
     FlowProgress,
     commit_heartbeat,
@@ -91,7 +92,8 @@ class Replicator:
         if not has_heartbeat(self.source, self.flow.slot, progress.heartbeat):
             raise StreamBroken("the flow is new, or the source has lost commits")
         heartbeat, end = commit_heartbeat(self.source, self.flow.slot)
-        self._apply_until(self.read_layout(), heartbeat, end)
+        self._apply_until(layout := self.read_layout(), heartbeat, end)
+        self._guard_target(layout)
 
     def resynchronise(self, *, overwrite: bool, is_atomic: bool = True) -> dict[str, TableDifference]:
         """Re-create the replication slot, make the target equal to its snapshot, and return the differences by table.
@@ -116,8 +118,9 @@ class Replicator:
                         elif found[name].buckets:
                             pair.replace_buckets(found[name].buckets)
                 self.record_start(layout, position)
+            self._guard_target(layout)
         added, removed = sum(one.missing for one in found.values()), sum(one.extra for one in found.values())
-        print(f"{self.flow.name}: added {added} rows and removed {removed}", file=sys.stderr)
+        print(f"{self.flow.name}: added {added} rows, moved {removed} to govcloud_flows.replaced_rows", file=sys.stderr)
         return found
 
     def compare_tables(self) -> dict[str, TableDifference]:
@@ -219,6 +222,10 @@ class Replicator:
                         progress = replace(progress, position=position, heartbeat=heartbeat)
                         self._write_progress(progress)
             self.slot.advance_to(progress.position)
+
+    def _guard_target(self, layout: FlowLayout) -> None:
+        if self.flow.max_downtime_s is None:  # a wave closes its whole target
+            guard_tables(self.target, layout.tables.values())
 
     def _read_messages(self, end: int) -> Generator[bytes]:
         try:

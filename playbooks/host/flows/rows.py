@@ -24,6 +24,15 @@ CHECKSUMS = """
 SELECT left(hash, 4), count(*), sum(('x' || right(hash, 16))::bit(64)::bigint)::text
 FROM (SELECT {} AS hash FROM ONLY {} WHERE {} OFFSET 0) hashes GROUP BY 1
 """
+SAVE_DELETED = """
+WITH deleted AS (DELETE FROM ONLY {} AS t WHERE {} RETURNING ROW(t.*)::text AS old_row)
+INSERT INTO govcloud_flows.replaced_rows (old_row) TABLE deleted
+"""
+KEEP_REPLACED = """
+WITH deleted AS (DELETE FROM govcloud_flows.replaced_rows WHERE saved_at IS NULL RETURNING old_row)
+INSERT INTO govcloud_flows.replaced_rows SELECT now(), {2}, old_row
+FROM (TABLE deleted EXCEPT ALL SELECT ROW(t.*)::text FROM ONLY {0} AS t WHERE {1}) replaced
+"""
 
 
 @dataclass(frozen=True)
@@ -74,10 +83,15 @@ class TablePair:
         return TableDifference(rows, rows, 0, frozenset())
 
     def replace_buckets(self, buckets: Iterable[str]) -> None:
-        """Delete the target's rows in the given hash buckets, and copy the source's rows of those buckets."""
-        chosen = self._match_buckets(buckets)
-        self.target.execute(f"DELETE FROM ONLY {self.table.quoted_name} WHERE {chosen}")
-        self._copy_rows(chosen)
+        """Replace the target's rows in the given hash buckets with the source's, and save those that do not come back.
+
+        The statement that deletes the rows also saves them, so that none written since the comparison is missed.
+        """
+        chosen, name = self._match_buckets(buckets), self.table.quoted_name
+        with self.target.transaction():
+            self.target.execute(SAVE_DELETED.format(name, chosen))
+            self._copy_rows(chosen)
+            self.target.execute(KEEP_REPLACED.format(name, chosen, sql.quote(name)))
 
     def _copy_rows(self, chosen: str) -> int:
         name, columns = self.table.quoted_name, quote_names(self.table.columns)

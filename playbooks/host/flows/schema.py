@@ -17,6 +17,7 @@ import psycopg
 from psycopg import sql
 
 from playbooks.host.database.patroni_limits import Connection
+from playbooks.host.flows.read_only import TRIGGER
 from playbooks.host.flows.records import read_record, write_record
 from playbooks.host.flows.settings import APPLICATION_SETTINGS, FlowEndpoint, FlowProblem, fetch_value
 from playbooks.host.flows.tables import quote_names
@@ -198,7 +199,8 @@ def _parse_dump(dump: Path, *options: str) -> dict[SchemaObject, Definition]:
         raise FlowProblem("schema-not-copied", "the output of pg_restore has an unknown format")
     found: dict[SchemaObject, Definition] = {}
     for number, name, kind, schema, text in zip(*[iter(parts)] * 5, strict=True):
-        if (kind, name) != ("SCHEMA", "public"):  # every database has it
+        # Every database has this schema, and these triggers belong to a data flow into the database.
+        if (kind, name) != ("SCHEMA", "public") and not (kind == "TRIGGER" and f" {TRIGGER}_" in name):
             definition = found.setdefault(SchemaObject(kind, schema, name), Definition())
             definition.numbers.append(number)
             definition.statements.append(_NOISE.sub("", text).strip())

@@ -98,7 +98,7 @@ def test_flows_follow_a_move_to_the_dr_site_and_back(city: FlowCity):
 
 def test_differing_row_is_reported_and_resynchronised(city: FlowCity):
     """The resynchronisation needs a second person, and leaves a report."""
-    query(city, "jinjiang_data", "INSERT INTO residents VALUES (-1, 'local')")
+    query(city, "jinjiang_data", "SET session_replication_role = replica; INSERT INTO residents VALUES (-1, 'local')")
     assert "public.residents (1)" in city.run("flow compare", "to-jinjiang", expect=1).err
     assert wait_until(lambda: city.read_flows()["to-jinjiang"]["differing_rows"] == 1, 60, 2)
 

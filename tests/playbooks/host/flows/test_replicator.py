@@ -19,6 +19,7 @@ from tests.playbooks.host.database.database_host import replicated_pair, wait_fo
 from tests.playbooks.host.flows.conftest import LOGICAL, PEOPLE, build_flow, create_database
 
 pytestmark = pytest.mark.slow
+BYPASS = "SET session_replication_role = replica;"
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 500) n)"
 
 
@@ -103,17 +104,55 @@ def test_unsuitable_table_is_named_and_stays_writable(source, target):
         assert target.read() == source.read()
 
 
+def test_resynchronisation_saves_the_rows_that_it_replaces(source, target):
+    """Someone has bypassed the guard, and then the slot is lost. Rows that come back unchanged are not saved."""
+    source.run("INSERT INTO people SELECT generate_series(10, 20000)")
+    catch_up(source, target)
+    target.run(
+        f"{BYPASS} INSERT INTO people SELECT -generate_series(1, 50); UPDATE people SET note = '本地' WHERE id = 1",
+        "postgres",
+    )
+    own = sorted({*target.read()} - {*source.read()})
+    source.run(f"SELECT pg_drop_replication_slot('{build_flow(source, target).slot}')", "postgres")
+
+    catch_up(source, target)
+
+    assert (target.read(), len(own)) == (source.read(), 51)
+    saved = "SELECT old_row::people::text FROM govcloud_flows.replaced_rows WHERE table_name = 'public.people'"
+    assert sorted(target.run(saved)) == own
+
+
+def test_target_is_read_only_while_its_flow_runs(server):
+    """That includes writes through a partitioned table. A removed flow leaves its tables writable."""
+    schema = (
+        f"{PEOPLE} PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF people DEFAULT; CREATE TABLE own (id int)"
+    )
+    source, target = (create_database(server, schema) for _ in range(2))
+    source.run("INSERT INTO people VALUES (1)")
+    catch_up(source, target, tables=["public.people"])
+    writes = ("INSERT INTO people VALUES (2)", "UPDATE people SET note = 'x'", "DELETE FROM part", "TRUNCATE people")
+
+    for write in writes:
+        with pytest.raises(psycopg.errors.ReadOnlySqlTransaction, match="data flow"):
+            target.run(write)
+    target.run("INSERT INTO own VALUES (1)")
+
+    target.run("UPDATE govcloud_flows.records SET value = value || '{\"heartbeat\": 1}' WHERE value ? 'heartbeat'")
+    for write in writes:
+        target.run(write)
+
+
 def test_write_at_the_target_stops_the_flow(source, target):
     """A comparison finds it, and so does a change that no longer fits."""
     with open_replicator(build_flow(source, target)) as replicator:
         replicator.catch_up()
-        target.run("UPDATE people SET note = 'local' WHERE id = 1")
+        target.run(f"{BYPASS} UPDATE people SET note = 'local' WHERE id = 1", "postgres")
         for action in (replicator.compare_tables, replicator.catch_up):
             with pytest.raises(FlowProblem, match=r"rows-differ: public.people \(1\)"):
                 action()
         found = replicator.resynchronise(overwrite=True)["public.people"]
         assert (found.rows, found.missing, found.extra, target.read()) == (2, 1, 1, source.read())
-        target.run("DELETE FROM people WHERE id = 1")
+        target.run(f"{BYPASS} DELETE FROM people WHERE id = 1", "postgres")
         source.run("UPDATE people SET note = 'new'")
         with pytest.raises(FlowProblem, match="rows-differ"):
             replicator.catch_up()
