@@ -65,10 +65,14 @@ def register_usage_commands(app: typer.Typer) -> None:
 @command(usage, "record", "usage")
 def record_reading(console: Console, path: o.Topology) -> int:
     from govcloud.parallel import Unknown
+    from operations.usage.copies import UsageCopies
     from operations.usage.record import record_usage
     from topology.load import load_cloud
 
-    result, counts, errors = record_usage(load_cloud(path), os.environ), {}, []
+    cloud = load_cloud(path)
+    copies = UsageCopies(cloud.name, console.note)
+    copies.seed_local_file()
+    result, counts, errors = record_usage(cloud, os.environ), {}, copies.upload()
     fix = Text(
         "check `govcloud status`; the report is incomplete until a later reading of this source succeeds",
         "请查看 `govcloud status`；在此来源再次采集成功之前，报表不完整",
@@ -117,16 +121,16 @@ def show_bill(
 ) -> int:
     from commands.usage.bill import build_bill_view
     from commands.usage.output import publish_view
-    from operations.usage.bill import compute_bill
-    from operations.usage.store import locate_usage_file, open_usage_store
+    from operations.usage.bill import compute_fullest_bill
+    from operations.usage.copies import UsageCopies
     from topology.derived.prices import get_billing_zone
     from topology.load import load_cloud
 
     csv, html = select_outputs(output or (), csv=csv, html=html)
     cloud = load_cloud(path)
     now = datetime.now(get_billing_zone(cloud))
-    with open_usage_store(locate_usage_file(cloud.name, os.environ)) as store:
-        bill = compute_bill(cloud, store, f"{now:%Y-%m}" if period is None else period, int(now.timestamp()))
+    with UsageCopies(cloud.name, console.note).open_all() as stores:
+        bill = compute_fullest_bill(cloud, stores, f"{now:%Y-%m}" if period is None else period, int(now.timestamp()))
     return publish_view(console, cloud, build_bill_view(bill, by), csv, html)
 
 
@@ -165,15 +169,15 @@ def show_advice(
     from commands.usage.advice import build_advice_view
     from commands.usage.output import publish_view
     from operations.usage.advice import advise_sizes
-    from operations.usage.store import locate_usage_file, open_usage_store
+    from operations.usage.copies import UsageCopies
     from topology.derived.prices import get_billing_zone
     from topology.editing.resize import build_resize_patch, find_patch_root
     from topology.load import load_cloud
 
     csv, html, patch = select_outputs(output or (), csv=csv, html=html, patch=patch)
     cloud = load_cloud(path)
-    with open_usage_store(locate_usage_file(cloud.name, os.environ)) as store:
-        advice = advise_sizes(cloud, store, datetime.now(get_billing_zone(cloud)), days, min_hours)
+    with UsageCopies(cloud.name, console.note).open_all() as stores:
+        advice = advise_sizes(cloud, stores[0], datetime.now(get_billing_zone(cloud)), days, min_hours)
     if patch:
         sizes = {one.path: one.advised for one in advice if one.advised and one.verdict == "shrink"}
         patch.write_bytes(build_resize_patch(path, sizes))

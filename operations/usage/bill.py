@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, datetime
 from decimal import Decimal
@@ -12,7 +13,7 @@ from fractions import Fraction
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from govcloud.errors import WrongUsage
+from govcloud.errors import GateRefused, WrongUsage
 from govcloud.text import Text
 from operations.usage.readings import MAX_GAP_S, MIB_PER_GIB, Caveat
 from operations.usage.store import UsageStore, build_no_readings_error
@@ -147,6 +148,24 @@ def compute_bill(cloud: Cloud, store: UsageStore, period: str, now: int) -> Bill
     )
     last = max(first, min(end, max(one.read_at for one in store.list_sources())))
     return Bill(cloud, period, first, last, now >= end, lines, tuple(inside))
+
+
+def compute_fullest_bill(cloud: Cloud, stores: Sequence[UsageStore], period: str, now: int) -> Bill:
+    """Return the bill from the usage file that has recorded most of the period. Raises as `compute_bill` does."""
+    bills = []
+    for store in stores:
+        with suppress(GateRefused):
+            bills.append(compute_bill(cloud, store, period, now))
+    if not bills:
+        raise build_no_readings_error(period)
+    return max(bills, key=_count_recorded_seconds)
+
+
+def _count_recorded_seconds(bill: Bill) -> int:
+    gaps = Counter[str]()
+    for one in bill.caveats:
+        gaps[one.subject] += max(0, min(one.end, bill.end) - max(one.start, bill.start)) * (one.kind != "unpriced")
+    return bill.end - bill.start - max(gaps.values(), default=0)
 
 
 def _find_unread_sources(store: UsageStore, end: int, now: int) -> Iterator[Caveat]:

@@ -1,12 +1,13 @@
 """The SQLite file that holds a cloud's usage. docs/how-to/usage.md describes its format.
 
-It is outside the cloud's state directory, so recording needs neither the cloud's lock nor the state backend.
+It is outside the cloud's state directory, so recording needs no lock. `copies` keeps it in the state backend too.
 """
 
 from __future__ import annotations
 
 import json
 import os
+import secrets
 import sqlite3
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager
@@ -133,6 +134,12 @@ class UsageStore:
             counters = ((server, one.at, one.cpu_seconds) for server, one in samples.items())
             database.executemany("INSERT INTO counters VALUES (?, ?, ?)", counters)
 
+    def export(self) -> tuple[int, bytes]:
+        """Return this file's random id, which tells its copies from those of other machines, and its content."""
+        if not (file_id := self._database.execute("PRAGMA application_id").fetchone()[0]):
+            self._database.execute(f"PRAGMA application_id = {(file_id := 1 + secrets.randbits(30))}")
+        return file_id, self._database.serialize()
+
     def find_last_reading(self, source: str) -> UsageReading | None:
         row = self._database.execute("SELECT read_at, resources FROM sources WHERE name = ?", (source,)).fetchone()
         if row is None or row[1] is None:
@@ -192,8 +199,9 @@ def open_usage_store(path: Path, *, for_recording: bool = False) -> Iterator[Usa
         except sqlite3.DatabaseError as error:
             what = Text(f"the usage file cannot be used: {error}", f"无法使用用量文件：{error}")
             fix = Text(
-                "check the free space and the permissions; if the file is damaged, restore it from a backup",
-                "请检查剩余空间与权限；如文件已损坏，请从备份恢复",
+                "check the free space and the permissions; if the file is damaged, move it away, and the next reading"
+                " continues from the copy in the state backend",
+                "请检查剩余空间与权限；如文件已损坏，请将其移走，下次采集将从状态后端的副本继续",
             )
             raise OutsideFailed(what, code="usage-file-unusable", where=str(path), fix=fix) from error
 
@@ -212,7 +220,7 @@ def _hold_recording_lock(path: Path) -> Iterator[None]:
 
 def build_no_readings_error(where: str) -> GateRefused:
     fix = Text(
-        "run this command on the machine that records usage, or start recording with `govcloud timers --every 15`",
-        "请在记录用量的机器上执行本命令，或用 `govcloud timers --every 15` 开始记录",
+        "use the state backend of the machine that records usage, or start recording with `govcloud timers --every 15`",
+        "请使用记录用量的机器所用的状态后端，或用 `govcloud timers --every 15` 开始记录",
     )
     return GateRefused(Text("no usage was recorded", "没有用量记录"), code="usage-not-recorded", where=where, fix=fix)
