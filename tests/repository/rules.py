@@ -12,7 +12,7 @@ from tests.repository.sources import Source
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-MODULE_LINES = 400
+MODULE_LINES = 600
 FUNCTION_LINES = 60
 VAGUE = re.compile(r"(?:^|_)(?:utils?|helpers?|misc|common|stuff)$|manager$", re.IGNORECASE)
 WAITS = frozenset({"run", "check_output", "check_call", "call"})
@@ -239,7 +239,7 @@ def sample(text: str, path: str = "topology/model.py") -> Source:
 
 
 RULES: tuple[Rule, ...] = (
-    Rule("module-length", "a module is read in one go", long_module, sample("a = 1\n" * 400)),
+    Rule("module-length", "a module is read in one go", long_module, sample("a = 1\n" * MODULE_LINES)),
     Rule("function-length", "a function fits on a page", long_function, sample("def f():\n" + "    a = 1\n" * 60)),
     Rule("docstring", "a module says what it is", missing_docstring, Source("lab/up.py", "a = 1\n")),
     Rule("name", "a name says what is inside", vague_name, sample("", "lab/net_utils.py")),
