@@ -25,6 +25,10 @@ from topology.kinds.postgresql import POOLER_PORT
 from topology.model.releases import POSTGRESQL_HOME
 
 SYNC_STATES = frozenset({"sync", "quorum"})
+ALONE_HINT = Text(
+    "Restore a standby, or have a second person approve `govcloud recover --alone`",
+    "请恢复备库，或经第二人批准后执行 `govcloud recover --alone`",
+)
 MIN_PATRONI_VERSION = (4, 1)
 MAX_LAG_BYTES = 16 << 20
 """Limit on a standby's replication lag: one WAL segment. A smaller lag is normal for WAL in transit."""
@@ -75,6 +79,7 @@ def list_database_views(fleet: Fleet, readings: Readings) -> Iterator[DatabaseVi
             archive_command=members[0].patroni.archive_command,
             poolers={server.name: poolers[server.name] for server in members if server.name in poolers},
             hosts={server.name: hosts[server.name] for server in members},
+            partners=tuple(server.name for server in others if server.name in sync_standbys),
         )
 
 
@@ -149,7 +154,23 @@ def _check_single_primary(view: DatabaseView) -> Iterator[HealthFinding]:
 
 
 def _check_sync_standby(view: DatabaseView) -> Iterator[HealthFinding]:
-    if view.requires_sync and view.leaders and not view.synchronous:
+    waiting = [host for host, reading in view.primaries.items() if reading.standbys]
+    if view.requires_sync and view.leaders and view.partners:
+        names = ", ".join(view.partners)
+        yield failed(
+            view.leaders[0].host,
+            f"the other active site has no synchronous standby, so commits wait for {names} over its link. "
+            + ALONE_HINT.en,
+            f"另一生产中心没有同步备库，提交须等待 {names}，并受其线路影响。{ALONE_HINT.zh}",
+        )
+    elif waiting and not view.synchronous and not view.partners:
+        names = view.primaries[waiting[0]].standbys
+        yield failed(
+            waiting[0],
+            f"commits are blocked: they wait for a second site ({names}), which is not streaming. {ALONE_HINT.en}",
+            f"提交已阻塞：须等待第二个中心（{names}），但其未在复制。{ALONE_HINT.zh}",
+        )
+    elif view.requires_sync and view.leaders and not view.synchronous:
         yield failed(
             view.leaders[0].host,
             "there is no synchronous standby: commits are acknowledged without replication",

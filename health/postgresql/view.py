@@ -54,6 +54,7 @@ class DatabaseView:
     `queued` is how many seconds WAL has waited for archiving, by host and repository.
     `archive_command` is the declared one, empty without backups.
     `poolers` has the result of a query through each host's connection pooler.
+    `partners` are the standbys in the service's other cluster that the primary's commits wait for.
     """
 
     name: str
@@ -67,6 +68,7 @@ class DatabaseView:
     archive_command: str = ""
     poolers: Mapping[str, bool | Unknown] = field(default_factory=dict)
     hosts: HostReadings = field(default_factory=dict)
+    partners: tuple[str, ...] = ()
 
     @property
     def leaders(self) -> tuple[MemberStatus, ...]:

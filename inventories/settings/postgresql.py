@@ -18,6 +18,7 @@ from inventories.settings.disk import DataDirectory
 from inventories.settings.monitoring_targets import Targets, build_probe_target, build_scrape_target, list_etcd_targets
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed
 from topology.derived.data_flows import list_hosted_databases, list_service_packages
+from topology.derived.durability import needs_second_site
 from topology.derived.timings import compute_patroni_timings
 from topology.kinds.dns import list_proxied_databases
 from topology.kinds.postgresql import POOLER_PORT
@@ -48,6 +49,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "patroni_etcd": [member.peer for member in etcd_members(registry, host)],
         **_timing_variables(registry, host),
         **(_standby_cluster_variables(registry, host) if standby else _primary_cluster_variables(registry, host)),
+        "patroni_strict": needs_second_site(registry.cloud, host.service),
         "patroni_peers": [peer.peer for peer in (*active, *remote)],
         "patroni_others": [other.peer for other in (active if standby else remote)],
         **({"patroni_shared_etcd": True} if not remote and _can_etcd_be_forced(registry, host.service) else {}),
@@ -212,7 +214,6 @@ def _timing_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, An
 
 def _primary_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     service = registry.service(host)
-    tier = registry.cloud.tiers[service.tier] if service.tier else None
     remote = dict.fromkeys(other.site for other in _dr_hosts(registry, host.service))
     # Patroni is unaware of sites. With N servers per site, only N - 1 standbys share the primary's site,
     # so requiring N synchronous standbys forces at least one to be at another site.
@@ -220,7 +221,7 @@ def _primary_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dic
     return {
         "patroni_synchronous": service.sync == "city",
         **({"patroni_synchronous_copies": max_per_site} if max_per_site > 1 else {}),
-        "patroni_strict": bool(tier and tier.strict),
+        "patroni_other_site": [one.name for one in _active_hosts(registry, host.service) if one.site != host.site],
         "patroni_standby_of": [],
         "patroni_standby_slot": "",
         "patroni_slots": [sql_identifier(standby_scope(host.service, site)) for site in remote],
@@ -230,7 +231,6 @@ def _primary_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dic
 def _standby_cluster_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "patroni_synchronous": False,
-        "patroni_strict": False,
         "patroni_standby_of": [other.peer for other in _active_hosts(registry, host.service)],
         "patroni_standby_slot": sql_identifier(patroni_scope(registry, host)),
         "patroni_slots": [],

@@ -21,8 +21,10 @@ from patroni.postgresql.connection import get_connection_cursor
 
 from playbooks.host.database.patroni_discard import save_before_reseed
 from playbooks.host.database.patroni_leadership import LeaderCandidate, Message, Promotion, get_written_key
+from playbooks.host.database.patroni_partner import SecondSiteGuard, keep_standby_names
 from playbooks.host.database.patroni_rest import Refused
 from playbooks.host.database.patroni_revert import RevertWatch
+from playbooks.host.database.patroni_upstream import UpstreamWatch, fetch_wal_tail
 from playbooks.host.database.patroni_wal import ALONE_FOLDER, LOSSLESS_FOLDER
 from playbooks.host.files import set_marker
 
@@ -70,6 +72,7 @@ class LeaderGuard:
         promotion = self._ha.dcs.handle_etcd_exceptions(lambda dcs: dcs.retry(self._record_promotion))
         if not (promotion and self._prepare_promotion()):
             return False
+        fetch_wal_tail(self._ha)
         _set_marker(self._data / LOSSLESS_FOLDER / str(promotion.timeline), exists=promotion.lossless)
         # PostgreSQL takes the first number that has no history file.
         for timeline in range(self._find_newest_timeline() + 1, promotion.timeline):
@@ -159,8 +162,11 @@ def main() -> None:
 
     def initialize_with_guard(daemon: Any, *arguments: Any) -> None:
         initialize(daemon, *arguments)
+        SecondSiteGuard(daemon.ha)
+        UpstreamWatch(daemon.ha)
         LeaderGuard(daemon.ha)
 
+    keep_standby_names()
     patroni_main.Patroni.__init__ = initialize_with_guard
     patroni_main.main()
 

@@ -19,6 +19,12 @@ COMPLETE_TAG = "govcloud_complete"
 """The tag of a leaderless standby that has every transaction that the primary recorded as ended."""
 ENDED_BEFORE = "ended_before_xid"
 """The guard's addition to Patroni's key `status`: no transaction with this ID or a later one had ended."""
+WAIVER = "second_site_waived"
+"""The cluster setting with which an approved takeover lets the primary of a strict database commit alone."""
+READ_PARTNER = """SELECT split_part(setting, '=', 2) FROM pg_db_role_setting, unnest(setconfig) AS setting
+WHERE setrole = 0 AND setdatabase = 0 AND split_part(setting, '=', 1) = 'govcloud.partner'"""
+"""Returns the JSON of patroni_partner.py's PartnerRecord, if any. Only a superuser can change it."""
+WRITE_PARTNER = "DO $$BEGIN SET LOCAL synchronous_commit = local; ALTER ROLE ALL SET govcloud.partner = {}; END$$"
 Message = dict[str, Any]
 """A message of etcd's JSON gateway."""
 
@@ -134,7 +140,8 @@ class LeaderCandidate:
         histories.
         """
         if self.role == "standby_leader":  # The keys say nothing about what the other cluster acknowledged.
-            return Promotion(self.name, newest_timeline + 1, lossless=False)
+            reserved = self.parse_key("config").get("reserved_timeline", 0)  # set by a forced failback
+            return Promotion(self.name, max(newest_timeline, reserved) + 1, lossless=False)
         # The sync key says what a node received. Only a server that has run ever since is certain to still have it.
         is_synchronous = self.has_caught_up and self.name in self.synchronous_members
         last = self.parse_key("promotion") or {"member": "", "timeline": newest_timeline}

@@ -120,8 +120,7 @@ def converge_node(node: PatroniNode, wanted: dict[str, Any], standbys: int, time
         time.sleep(wanted["dynamic"]["loop_wait"] + 1)
         changes.append(f"settings {', '.join(sorted(patch))}")
     if standbys:
-        failure = f"{node.scope} has no synchronous standby: check /cluster on its leader {node.name}, and the replicas"
-        wait_with_progress(failure, lambda: bool(list_sync_standbys(node)), timeout, lambda: measure_peer_lag(node))
+        wait_for_sync_standby(node, timeout)
     if get_role(node.status()) == "primary":
         changes += create_databases(wanted, timeout)
     return changes
@@ -179,7 +178,7 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
     if (get_role(node.status()) in LEADER_ROLES) != (wanted_role == "leader"):
         return []
     changes: list[str] = []
-    since = read_start_time()
+    since, had_sync_standby = read_start_time(), bool(list_sync_standbys(node))
     if find_pending_environment(PATRONI_VENV) or read_newest_mtime(*list_restart_inputs()) > since:
         wait_for_other_nodes(node, standbys, timeout)
         changes += reload_if_changed(since) + switch_over(node, timeout)
@@ -194,6 +193,8 @@ def apply_settings(node: PatroniNode, wanted_role: str, standbys: int, timeout: 
         node.act("POST", "/restart", {"restart_pending": True, "timeout": RESTART_SECONDS})
         changes.append("restarted PostgreSQL")
         wait_until_healthy(node, timeout)
+    if had_sync_standby:  # Until then commits may wait for the DR standby, whose turn can be next.
+        wait_for_sync_standby(node, timeout)
     return changes
 
 
@@ -241,6 +242,11 @@ def checkpoint(timeout: float) -> None:
 def wait_until_healthy(node: PatroniNode, timeout: float) -> None:
     failure = f"{node.name} did not come back: see 'journalctl -u patroni'"
     wait_with_progress(failure, lambda: is_healthy(node.status()), timeout, lambda: measure_node(node))
+
+
+def wait_for_sync_standby(node: PatroniNode, timeout: float) -> None:
+    failure = f"{node.scope} has no synchronous standby: check /cluster on {node.name}, and the replicas"
+    wait_with_progress(failure, lambda: bool(list_sync_standbys(node)), timeout, lambda: measure_peer_lag(node))
 
 
 def wait_for_other_nodes(node: PatroniNode, count: int, timeout: float) -> None:

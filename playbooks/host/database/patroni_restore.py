@@ -20,6 +20,7 @@ from typing import Any
 from playbooks.host.backup.restore_process import RESTORE_PROCESSES, Failed, count_bytes, run_while_progressing
 from playbooks.host.backup.restore_replay import AS_POSTGRES, find_replayed_segment, replay_wal
 from playbooks.host.database.patroni_catchup import RESERVE, find_recovery_segment, run, sql
+from playbooks.host.database.patroni_leadership import WRITE_PARTNER
 from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_rewind import REWIND_MARKER
 from playbooks.host.etcd import encode_base64, query_member
@@ -153,6 +154,7 @@ def replay(request: dict[str, Any]) -> str:
             f"the replay ended at {end}, before segment {request['segment']}; its last transaction is of {last or '-'}."
             " Repeat it, name the other repository with --from, or an earlier time with --at"
         )
+    sql(WRITE_PARTNER.format("DEFAULT"), server)  # The DR standby of that time is re-created, so nothing waits for it.
     run("pg_ctl", "-D", COPY, "-t", "3600", "stop", seconds=3700)
     return last
 

@@ -42,7 +42,7 @@ def test_two_dr_servers_share_one_etcd_member() -> None:
 
 
 def test_sync_and_strict_settings_reach_patroni() -> None:
-    """`sync: none` is asynchronous, and a strict tier is strict only at the active sites."""
+    """`sync: none` is asynchronous, and a strict tier is strict at the DR site too, for a planned move."""
     plain = variables(citizen_db=clouds.service("postgresql", sync="none"))
     data = clouds.topology()
     data["tiers"]["critical"]["strict"] = True
@@ -50,7 +50,7 @@ def test_sync_and_strict_settings_reach_patroni() -> None:
 
     assert plain["citizen-db-east-1"]["patroni_synchronous"] is False
     assert strict["citizen-db-east-1"]["patroni_strict"] is True
-    assert strict["citizen-db-far-1"]["patroni_strict"] is False
+    assert strict["citizen-db-far-1"]["patroni_strict"] is True
 
 
 def test_two_servers_at_one_site_require_two_synchronous_standbys() -> None:

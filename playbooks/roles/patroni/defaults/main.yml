@@ -1,5 +1,6 @@
 ---
 patroni_others: []
+patroni_other_site: []
 patroni_shared_etcd: false
 patroni_synchronous_copies: 1
 patroni_connections: 190

@@ -12,7 +12,8 @@ argument_specs:
       patroni_retry_timeout: {type: int, required: true, description: Seconds after which etcd counts as unreachable}
       patroni_synchronous: {type: bool, required: true, description: A commit waits for the other site}
       patroni_synchronous_copies: {type: int, description: Number of synchronous standbys}
-      patroni_strict: {type: bool, required: true, description: Commits block while no synchronous standby is available}
+      patroni_strict: {type: bool, required: true, description: Every commit waits for a second site}
+      patroni_other_site: {type: list, elements: str, description: Names of the nodes at the other active site}
       patroni_standby_of: {type: list, elements: dict, required: true, description: "Nodes of the cluster this one streams from: name and address"}
       patroni_standby_slot: {type: str, required: true, description: Slot that the other cluster keeps for this one}
       patroni_slots: {type: list, elements: str, required: true, description: Slots kept for standby clusters}

@@ -5,7 +5,7 @@
       - patroni_names | unique | length == patroni_names | length
       - patroni_ttl >= 20
       - patroni_loop_wait + 2 * patroni_retry_timeout <= patroni_ttl
-      - patroni_strict is false or patroni_synchronous
+      - patroni_strict is false or patroni_synchronous or patroni_standby_of | length > 0
     fail_msg: >-
       {{ patroni_name }}: node names must be unique in the cloud ({{ patroni_names | join(', ') }}: a duplicate silently breaks
       synchronous mode), ttl ({{ patroni_ttl }} s) must be at least 20 and not below loop_wait + 2 * retry_timeout

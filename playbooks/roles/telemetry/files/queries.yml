@@ -9,7 +9,9 @@ govcloud_pg:
          SELECT split_part(own, '=', 2) FROM pg_db_role_setting, unnest(setconfig) AS own
          WHERE split_part(own, '=', 1) = 'synchronous_commit' AND NOT pg_is_in_recovery()
        ) AS settings WHERE lower(value) IN ('local', 'off', 'false', 'no', '0')) AS weak_commit_settings,
-      (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')) AS synchronous_standbys,
+      (SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')
+       AND NOT EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) AS own
+                       WHERE setrole = 0 AND setdatabase = 0 AND own LIKE 'govcloud.partner=%')) AS synchronous_standbys,
       (SELECT count(*) FROM pg_replication_slots WHERE wal_status IN ('unreserved', 'lost')) AS endangered_slots,
       (SELECT coalesce(extract(epoch FROM now() - min(modification)), 0)::float
        FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') AS archive_wait_seconds,
@@ -23,7 +25,7 @@ govcloud_pg:
       pg_is_in_recovery()::int AS in_recovery
   metrics:
     - weak_commit_settings: {usage: GAUGE, description: Settings of synchronous_commit with which a commit waits for no standby}
-    - synchronous_standbys: {usage: GAUGE, description: Standbys that commits wait for}
+    - synchronous_standbys: {usage: GAUGE, description: "Standbys that commits wait for, or 0 while the DR site stands in"}
     - endangered_slots: {usage: GAUGE, description: Replication slots whose WAL is removed or about to be}
     - archive_wait_seconds: {usage: GAUGE, description: Age of the oldest WAL segment that is not archived}
     - replay_lag_bytes: {usage: GAUGE, description: WAL that the slowest standby was sent and has not replayed}

@@ -1,4 +1,4 @@
-"""Two real Patroni nodes on loopback, each with its own copy of the host programs of role patroni."""
+"""Real Patroni nodes on loopback, each with its own copy of the host programs of role patroni."""
 
 from __future__ import annotations
 
@@ -50,6 +50,18 @@ class PatroniProcess:
         restapi = {"listen": api, "connect_address": api}
         settings = {**cluster, "name": name, "restapi": restapi, "postgresql": postgresql, "watchdog": {"mode": "off"}}
         (root / "patroni.yml").write_text(json.dumps(settings))
+
+    def configure(self, **settings):
+        file = self.root / "patroni.yml"
+        file.write_text(json.dumps(json.loads(file.read_text()) | settings))
+
+    def patch_config(self, **settings):
+        httpx.patch(f"http://127.0.0.1:{self.api_port}/config", json=settings).raise_for_status()
+
+    def signal_all(self, number):
+        """Signal Patroni and PostgreSQL. While they are stopped, the node is as silent as one that is cut off."""
+        self._process.send_signal(number)
+        self.signal_server(number)
 
     def start(self):
         argv = [*AS_POSTGRES, *READ_ANYWHERE, sys.executable, *self._program, self.root / "patroni.yml"]
@@ -167,4 +179,35 @@ def patroni_pair(etcd_port, *, is_guarded=True, is_synchronous=True):
             stack.callback(node.kill)
             node.wait_for(lambda node=node, check=check: node.passes(check))
             nodes.append(node)
+        yield nodes
+
+
+@contextmanager
+def three_sites(etcd_port, *, is_strict=True):
+    """Yield a primary, its synchronous standby at the other active site, and the DR site's standby leader."""
+    settings = {"ttl": 30, "loop_wait": 1, "retry_timeout": 3, "failsafe_mode": True, "primary_start_timeout": 0}
+    timeouts = {"wal_sender_timeout": "3s", "wal_receiver_timeout": "5s", "wal_retrieve_retry_interval": "1s"}
+    settings |= {"maximum_lag_on_failover": 1 << 62}
+    settings |= {"synchronous_mode_strict": is_strict, "postgresql": {"parameters": timeouts}}
+    city, etcd = uuid.uuid4().hex, {"host": f"127.0.0.1:{etcd_port}"}
+    with ExitStack() as stack:
+        a, b, dr = nodes = [
+            PatroniProcess(name, stack.enter_context(relocated_programs()), cluster, is_guarded=True)
+            for name, scope in (("a", city), ("b", city), ("dr", f"{city}-dr"))
+            for cluster in [{"scope": scope, "etcd3": etcd}]
+        ]
+        addresses = {node.name: f"127.0.0.1:{node.server.port}" for node in nodes}
+        active = settings | {"synchronous_mode": True, "slots": {"dr": {"type": "physical"}}}
+        for node, other in ((a, b), (b, a)):
+            peers = {"other_site": [other.name], "other_cluster": {"dr": addresses["dr"]}}
+            node.configure(bootstrap={"dcs": active, "initdb": ["no-sync"]}, govcloud=peers)
+        source = {"host": "127.0.0.1,127.0.0.1", "port": f"{a.server.port},{b.server.port}", "primary_slot_name": "dr"}
+        peers = {"other_site": [], "other_cluster": {name: addresses[name] for name in "ab"}}
+        dr.configure(bootstrap={"dcs": settings | {"standby_cluster": source}}, govcloud=peers)
+        for node, check in zip(nodes, ("primary", "sync", "standby-leader"), strict=True):
+            node.start()
+            stack.callback(node.kill)
+            node.wait_for(lambda node=node, check=check: node.passes(check))
+        a.server.query("CREATE TABLE acknowledged (n int)")
+        dr.wait_for(lambda: dr.holds("count(*) = 0 FROM acknowledged"))
         yield nodes

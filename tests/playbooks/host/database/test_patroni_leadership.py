@@ -69,6 +69,7 @@ def test_node_that_may_lack_writes_leads_only_by_force(candidate, may_lead) -> N
         (build_candidate(NAMED), 3, True),
         (build_candidate({**NAMED, "config": {}}), 3, False),
         (build_candidate(NAMED, "standby_leader"), 3, False),
+        (build_candidate({**NAMED, "config": {"reserved_timeline": 12}}, "standby_leader"), 13, False),
         (build_candidate(MISSED), 4, False),
         (build_candidate(NAMED, has_caught_up=False), 3, False),
         (
