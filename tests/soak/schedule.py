@@ -14,6 +14,9 @@ SECOND_FAILURE, TENANT_ACCIDENT, VOLUME_REVERT = "second-failure", "tenant-accid
 """Each of these kinds has a round to itself."""
 APPLIER_ERROR = "applier-error"
 """Both replicas of MySQL fail on a transaction. It has a round to itself too, because it needs an intact primary."""
+BOTH_SITES = "both-sites"
+"""One active site is cut and then the other, alone in a round. The DR site must then have every acknowledged write."""
+SITE_GAPS_S = (1.0, 10.0, 60.0)
 STANDBY_LATE = "ahead of the standby"
 """The reverted primary starts before its standby can be promoted."""
 WEIGHTS = {
@@ -39,6 +42,7 @@ WEIGHTS = {
     SECOND_FAILURE: 3,
     VOLUME_REVERT: 4,
     APPLIER_ERROR: 4,
+    BOTH_SITES: 4,
 }
 NOT_UNDONE = frozenset({"process-kill", "process-stop", "host-power"})
 """The cloud itself or `govcloud recover` has to repair these."""
@@ -107,16 +111,19 @@ def draw_round(
     (leading,) = dice.choices(allowed, [WEIGHTS[kind] for kind in allowed])
     if leading == SECOND_FAILURE:
         return _plan_second_failure(*dice.choice(first_faults), dice.choice(SECOND_FAULTS))
-    if leading == TENANT_ACCIDENT:
-        return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),), dice.choice(sorted(targets.accidents)))]
-    if leading == APPLIER_ERROR:
-        return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),))]
+    if leading in {TENANT_ACCIDENT, APPLIER_ERROR}:
+        accident = dice.choice(sorted(targets.accidents)) if leading == TENANT_ACCIDENT else ""
+        return [PlannedFault(leading, (PRIMARY,), ((0.0, ACCIDENT_S),), accident)]
+    if leading == BOTH_SITES:
+        order = tuple(dice.sample((PRIMARY, STANDBY), 2))
+        return [PlannedFault(leading, order, ((0.0, dice.choice(SITE_GAPS_S)),))]
     if leading == VOLUME_REVERT:
         # The cases take turns, so that three rounds of this kind alone cover them all.
         cases = ((PRIMARY, ""), (PRIMARY, STANDBY_LATE if targets.does_supervisor_elect else ""), (STANDBY, ""))
         target, order = cases[number % len(cases)]
         return [PlannedFault(leading, (target,), ((0.0, round(dice.uniform(*STALL_S), 1)),), order)]
-    allowed = [kind for kind in allowed if kind not in {SECOND_FAILURE, TENANT_ACCIDENT, VOLUME_REVERT, APPLIER_ERROR}]
+    alone = {SECOND_FAILURE, TENANT_ACCIDENT, VOLUME_REVERT, APPLIER_ERROR, BOTH_SITES}
+    allowed = [kind for kind in allowed if kind not in alone]
     faults, start = [], 0.0
     for kind in (leading, *dice.choices(allowed, [WEIGHTS[kind] for kind in allowed], k=dice.randint(0, 2))):
         names = _draw_targets(dice, kind, targets)

@@ -14,6 +14,7 @@ import psycopg
 
 from govcloud.errors import OutsideFailed
 from tests.soak import cluster
+from tests.soak.both_sites import play_both_sites
 from tests.soak.checker import find_split_brain
 from tests.soak.city import LabCity
 from tests.soak.cluster import NotReady, Roles, wait_for, wait_for_roles
@@ -23,7 +24,15 @@ from tests.soak.faults import FaultRound, survey_targets
 from tests.soak.jobs import HeavyJobs
 from tests.soak.load import READY_TIMEOUT_S, Load
 from tests.soak.reverted_volume import play_reverted_volume
-from tests.soak.schedule import NEW_PRIMARY, TENANT_ACCIDENT, VOLUME_REVERT, FaultTargets, PlannedFault, draw_round
+from tests.soak.schedule import (
+    BOTH_SITES,
+    NEW_PRIMARY,
+    TENANT_ACCIDENT,
+    VOLUME_REVERT,
+    FaultTargets,
+    PlannedFault,
+    draw_round,
+)
 from tests.soak.second_failure import play_second_failure
 
 LEAD_IN_S = 2.0
@@ -145,6 +154,8 @@ def run_round(
                 play_second_failure(load, played, before, faults)
             elif faults[0].kind == VOLUME_REVERT:
                 play_reverted_volume(load, played, before, faults[0])
+            elif faults[0].kind == BOTH_SITES:
+                result.failures += play_both_sites(load, played, before, faults[0])
             else:
                 played.play(faults)
         result.kinds, healed_at = [fault.kind for fault in played.injected], time.monotonic()
