@@ -210,6 +210,7 @@ def recover(
     to: o.TargetSite = "",
     plan_only: o.PlanOnly = False,
     watch: o.WatchForFailure = False,
+    alone: o.ServeAlone = False,
     yes: o.Yes = False,
     approval: o.ApprovalFile = None,
     allow_data_loss: o.AllowDataLoss = False,
@@ -222,7 +223,7 @@ def recover(
     drill_options = DrillOptions(
         approval=approval, allow_data_loss=allow_data_loss, plan=plan, attestation_files=tuple(vouched)
     )
-    return c.recover(console, path, c.RecoverOptions(drill_options, to, plan_only, watch, yes))
+    return c.recover(console, path, c.RecoverOptions(drill_options, to, plan_only, watch, yes, alone))
 
 
 @command(app, "switchover")

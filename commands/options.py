@@ -241,6 +241,14 @@ TargetSite = Annotated[str, build_option("--to", "the site for the new primary",
 PlanOnly = Annotated[
     bool, build_option("--plan-only", "show the plan without changing anything", "仅显示方案，不做任何操作")
 ]
+ServeAlone = Annotated[
+    bool,
+    build_option(
+        "--alone",
+        "let a primary commit without a second site; needs approval",
+        "允许主库不等待第二个中心即提交；须经批准",
+    ),
+]
 WatchForFailure = Annotated[
     bool, build_option("--watch", "keep polling until a repair or recovery is needed", "持续观察，直至需要恢复")
 ]

@@ -16,6 +16,7 @@ from topology.planning.recovery import apply_client_probes
 from topology.planning.steps import PlanKind, StepAction
 
 if TYPE_CHECKING:
+    from commands.recover.execution import RecoverOptions
     from dr_drills.drills.planning import DrillOptions
     from dr_drills.drills.recovery import RecoveryAssessment
     from dr_drills.repair.observe import CloudInspector
@@ -64,8 +65,8 @@ class CloudDiagnosis:
         return list(dict.fromkeys(one.step.target for one in stops if (one.service, one.step.target) in silent))
 
 
-def inspect_cloud(inspector: CloudInspector, path: Path, to: str, options: DrillOptions) -> CloudDiagnosis:
-    """Observe and diagnose a cloud without changing it. `to` is the site that the operator chose for the primary."""
+def inspect_cloud(inspector: CloudInspector, path: Path, options: RecoverOptions) -> CloudDiagnosis:
+    """Observe and diagnose a cloud without changing it."""
     from dr_drills.drills.recovery import plan_recovery
     from dr_drills.incidents.sightings import record_sightings
     from dr_drills.repair.diagnosis import diagnose_cloud, list_warnings
@@ -76,14 +77,16 @@ def inspect_cloud(inspector: CloudInspector, path: Path, to: str, options: Drill
         replace(finding, command=finding.command.replace("TOPOLOGY", shlex.quote(str(path))))
         for finding in diagnose_cloud(state)
     )
-    assessment = plan_recovery(inspector.opened, state.worlds, to, partial(is_plan_needed, state))
+    is_needed = partial(is_plan_needed, state)
+    assessment = plan_recovery(inspector.opened, state.worlds, options.to, is_needed, alone=options.alone)
     served = {client.service: client.served for client in state.clients}
     record_sightings(inspector.opened.state_directory, served)
     diagnoses = {
         name: apply_client_probes(one, served.get(name, Tristate.UNKNOWN), tristate_all(served.values()))
         for name, one in assessment.diagnoses.items()
     }
-    assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(inspector), _list_signed(options))
+    signed = _list_signed(options.drill_options)
+    assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(inspector), signed)
     warnings = (*list_warnings(state), *_list_restore_warnings(inspector, path))
     return CloudDiagnosis(state, assessment, findings, warnings, find_rejoin_plan(state))
 

@@ -27,6 +27,7 @@ class RecoverOptions:
     plan_only: bool = False
     watch: bool = False
     yes: bool = False
+    alone: bool = False
 
 
 @dataclass

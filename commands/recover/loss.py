@@ -24,16 +24,22 @@ SAVED_FIRST = Text(
     "transactions that never reached the present primary are saved on their host, but not merged back",
     "未到达当前主库的事务会保存在其所在主机上，但不会自动合并",
 )
+AT_ONE_SITE = Text(
+    "new writes will be at one site only, until the other active site has a standby again",
+    "在另一生产中心的备库恢复之前，新的写入只保存在一个中心",
+)
 
 
-def describe_loss(assessment: RecoveryAssessment) -> list[Text]:
-    """Return what the assessment's plan may lose.
+def describe_loss(assessment: RecoveryAssessment, lossless: Collection[str] = ()) -> list[Text]:
+    """Return what the assessment's plan may lose. The promotion of the `lossless` services is proved to lose nothing.
 
     These lines are part of the plan's digest, so they must stay the same during one outage unless the loss changes.
     """
     assert assessment.planned
     resolved = assessment.planned.resolved
     kind, site = resolved.courses[0].kind, resolved.courses[0].case.to
+    if kind is PlanKind.SERVE_ALONE:
+        return [NOTHING_LOST, AT_ONE_SITE]
     if kind not in LOSSY_PLANS:
         return [NOTHING_LOST, SAVED_FIRST] if kind in {PlanKind.FAILBACK, PlanKind.TAKE_BACK} else [NOTHING_LOST]
     span = Text(
@@ -46,8 +52,22 @@ def describe_loss(assessment: RecoveryAssessment) -> list[Text]:
             f"possible data loss: writes after {newest}, the time of the last transaction at {site}",
             f"可能丢失：{newest} 之后写入的数据；该时刻是 {site} 最后一个事务的时间",
         )
-    costs = (line for name in resolved.services for line in describe_cost(name, assessment.states[name], site))
-    return [span, *costs, *(_describe_etcd_sharer(name, site) for name in assessment.etcd_sharers)]
+    others = [name for name in resolved.services if name not in lossless]
+    return [
+        *(_describe_proof(name, site) for name in lossless),
+        *([span] if others else []),
+        *(line for name in others for line in describe_cost(name, assessment.states[name], site)),
+        *(_describe_etcd_sharer(name, site) for name in assessment.etcd_sharers),
+    ]
+
+
+def _describe_proof(service: str, site: str) -> Text:
+    return Text(
+        f"{service} loses no acknowledged write: {site} has the record that every commit waited for it. "
+        "That holds unless a takeover by an active site was approved since",
+        f"{service} 不丢失已确认的写入：{site} 存有记录，证明每次提交都等待过该中心。"
+        "除非此后批准过由生产中心接管，否则该结论成立",
+    )
 
 
 def _describe_etcd_sharer(service: str, site: str) -> Text:
@@ -61,7 +81,7 @@ def _describe_etcd_sharer(service: str, site: str) -> Text:
 
 def describe_estimates(assessment: RecoveryAssessment) -> Iterator[Text]:
     """Yield the details of the loss that change with time, and so are not signed."""
-    if loss := assessment.loss:
+    if (loss := assessment.loss) and not loss.is_lossless:
         now = datetime.now(UTC)
         yield Text(f"at most {loss.seconds(now):.0f} s of writes", f"最多 {loss.seconds(now):.0f} 秒的写入")
         if (rows := loss.rows(now)) is not None:
@@ -82,20 +102,23 @@ def bind_loss(assessment: RecoveryAssessment, folder: Path, signed: Collection[s
     if not assessment.planned or not assessment.planned.needs_second_person:
         return assessment
     newest = assessment.loss.newest if assessment.loss else None
+    lossless = assessment.loss.list_lossless_services() if assessment.loss else []
     for earlier in sorted(list_plan_files(folder), key=lambda one: one.digest not in signed):
         after = earlier.loss_after
+        proved = [name for name in earlier.content["stated_loss"].get("lossless", ()) if name in lossless]
         is_covered = earlier.digest in signed and (after is None or (newest is not None and after <= newest))
         is_fallback = newest is None and after is not None and earlier.is_recent
-        if (is_covered or is_fallback) and (planned := _state_loss(assessment, after)).digest == earlier.digest:
+        if (is_covered or is_fallback) and (planned := _state_loss(assessment, after, proved)).digest == earlier.digest:
             return replace(assessment, planned=planned)
-    return replace(assessment, planned=_state_loss(assessment, newest))
+    return replace(assessment, planned=_state_loss(assessment, newest, lossless))
 
 
-def _state_loss(assessment: RecoveryAssessment, after: datetime | None) -> PlannedDrill:
+def _state_loss(assessment: RecoveryAssessment, after: datetime | None, lossless: list[str]) -> PlannedDrill:
     from dr_drills.failover.observe.loss import DataLossEstimate
 
     assert assessment.planned
-    lines = describe_loss(replace(assessment, loss=DataLossEstimate(after) if after else None))
+    lines = describe_loss(replace(assessment, loss=DataLossEstimate(after) if after else None), lossless)
     # An estimate from the WAL and one from the server differ in precision, which must not change the digest.
     time = after.astimezone(UTC).isoformat(timespec="seconds") if after else None
-    return assessment.planned.with_stated_loss({"after": time, "lines": [line._asdict() for line in lines]})
+    stated = {"after": time, "lines": [line._asdict() for line in lines]}
+    return assessment.planned.with_stated_loss(stated | ({"lossless": lossless} if lossless else {}))

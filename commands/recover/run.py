@@ -272,7 +272,7 @@ class RecoverCommand:
         self._options = replace(options, drill_options=replace(options.drill_options, plan=""))
 
     def _diagnose(self) -> CloudDiagnosis:
-        diagnosis = inspect_cloud(self._inspector, self._path, self._options.to, self._options.drill_options)
+        diagnosis = inspect_cloud(self._inspector, self._path, self._options)
         result, clients = self.result, diagnosis.state.clients
         self._progress.record_observation(diagnosis.state, diagnosis.findings, time.monotonic())
         result.services = output.describe_services(diagnosis.assessment, clients)
@@ -319,7 +319,7 @@ class RecoverCommand:
         from dr_drills.evidence.approvals.plan_file import save_plan_file
 
         assessment, options = diagnosis.assessment, self._options
-        chosen = ("--to", options.to) if options.to else ()
+        chosen = (*(("--to", options.to) if options.to else ()), *(("--alone",) if options.alone else ()))
         if not (assessment.planned and assessment.planned.needs_second_person):
             has_work = assessment.planned or any(finding.repair for finding in diagnosis.findings)
             return [TO_RUN, format_command("govcloud", "recover", self._path, *chosen)] if has_work else []

@@ -35,7 +35,12 @@ def note_outage(planned: PlannedDrill) -> dict[str, float]:
 def build_incident_facts(planned: PlannedDrill, seen_down: dict[str, float]) -> dict[str, Any]:
     """Return the `incident` field of the `run-began` event. The caller holds the drill lock."""
     runs = list_runs(get_drills_directory(planned.connection.state_directory))
-    return {"seen_down": seen_down, "earlier": list_earlier_runs(runs, planned.resolved.services, seen_down)}
+    states = planned.connection.observer.observe_unless_fresh()
+    return {
+        "seen_down": seen_down,
+        "earlier": list_earlier_runs(runs, planned.resolved.services, seen_down),
+        "at_two_sites": [name for name in seen_down if states[name].needs_partner],
+    }
 
 
 def list_earlier_runs(runs: Sequence[RecordedRun], services: Sequence[str], down: Collection[str]) -> list[IncidentRun]:

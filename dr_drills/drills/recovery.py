@@ -24,7 +24,13 @@ from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
 from topology.planning.candidates import LOSSY_PLANS
 from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, Tristate
-from topology.planning.recovery import ServiceDiagnosis, choose_planned_move, diagnose_service, find_primary_site
+from topology.planning.recovery import (
+    ServiceDiagnosis,
+    choose_planned_move,
+    diagnose_service,
+    find_primary_site,
+    plan_serving_alone,
+)
 from topology.planning.steps import PlanKind
 
 MAX_POLLS, POLL_INTERVAL_S = 6, 0.5
@@ -78,14 +84,22 @@ def find_interrupted_recovery(connection: CloudConnection) -> str:
 
 
 def plan_recovery(
-    connection: CloudConnection, states: Mapping[str, ClusterState], to: str, is_needed: Callable[[str, PlanKind], bool]
+    connection: CloudConnection,
+    states: Mapping[str, ClusterState],
+    to: str,
+    is_needed: Callable[[str, PlanKind], bool],
+    *,
+    alone: bool = False,
 ) -> RecoveryAssessment:
     """Diagnose each database service and return the diagnoses with the next recovery plan.
 
     `to` is the site that gets the primary if the plan allows a choice. `is_needed` returns whether a service really
-    needs a plan, which the cluster state alone does not always show.
+    needs a plan, which the cluster state alone does not always show. With `alone`, a primary that lacks a standby
+    at another active site stops waiting for a second site.
     """
     diagnoses = {name: diagnose_service(state, to, partial(is_needed, name)) for name, state in states.items()}
+    if alone:
+        diagnoses = {name: plan_serving_alone(one, states[name]) for name, one in diagnoses.items()}
     plans = {name: diagnosis.plan for name, diagnosis in diagnoses.items() if diagnosis.plan}
     if not plans:
         return RecoveryAssessment(diagnoses, states=states)

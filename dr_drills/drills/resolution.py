@@ -19,7 +19,7 @@ from topology.planning.steps import PlanContext, PlanKind
 
 TAKEOVER_PLANS = frozenset({PlanKind.CITY_FAILOVER, PlanKind.TAKEOVER, PlanKind.FORCED_FAILOVER})
 """Plans that keep the lost sites' databases stopped until a later plan rejoins them."""
-DEGRADING_PLANS = TAKEOVER_PLANS | {PlanKind.FAILOVER, PlanKind.CITY_SWITCHOVER}
+DEGRADING_PLANS = TAKEOVER_PLANS | {PlanKind.FAILOVER, PlanKind.CITY_SWITCHOVER, PlanKind.SERVE_ALONE}
 """Plans after which the cloud serves clients with reduced redundancy until a later plan restores it."""
 
 

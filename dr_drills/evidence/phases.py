@@ -49,6 +49,7 @@ PHASE_BY_ACTION: dict[StepAction, str] = {
             StepAction.AWAIT_LEASE,
             StepAction.FORCE_STORE,
             StepAction.FORCE_PROMOTION,
+            StepAction.SERVE_ALONE,
             StepAction.PROMOTE_DR,
             StepAction.DEMOTE_DR,
             StepAction.ATTACH_CITY,

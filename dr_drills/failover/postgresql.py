@@ -89,6 +89,7 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
     StepAction.FORCE_PROMOTION: ActionSpec(lease.force_promotion, repeats=True, watched=WatchedServers.TARGET),
     StepAction.PROVE_OFF: ActionSpec(servers.ensure_databases_off, repeats=True, watched=WatchedServers.TARGET),
     StepAction.FORCE_STORE: ActionSpec(etcd.force_new_etcd_cluster, frozenset({ActionRequirement.HOSTS})),
+    StepAction.SERVE_ALONE: ActionSpec(patroni.waive_second_site, frozenset({ActionRequirement.REST}), repeats=True),
     StepAction.WIPE_MEMBER: ActionSpec(etcd.wipe_etcd_members, frozenset({ActionRequirement.HOSTS}), repeats=True),
     StepAction.ADD_MEMBER: ActionSpec(etcd.add_etcd_members, frozenset({ActionRequirement.HOSTS}), repeats=True),
     StepAction.START: ActionSpec(
@@ -199,7 +200,8 @@ def bind_action(tools: ActionTools, step: PlanStep, context: PlanContext) -> Bou
 
 def _describe_saved_copies(tools: ActionTools) -> tuple[Text, Mapping[str, Any]]:
     copies = list(tools.service_evidence.saved or ())
-    return diverged.describe_saved_writes(copies), {"saved": copies}
+    facts = {"saved": copies, "contained": list(tools.service_evidence.contained)}
+    return diverged.describe_saved_writes(copies), facts
 
 
 def watch_progress(tools: ActionTools, step: PlanStep) -> ProgressWatch:

@@ -51,6 +51,7 @@ ACTION_LABELS = {
     StepAction.AWAIT_LEASE: Text("Wait for the standby to take over", "等待备库接管"),
     StepAction.FORCE_PROMOTION: Text("Force the promotion of an outdated standby", "强制提升数据落后的备库"),
     StepAction.FORCE_STORE: Text("Restore the etcd quorum", "重建 etcd 多数派"),
+    StepAction.SERVE_ALONE: Text("Let the primary commit alone", "允许主库单独提交"),
     StepAction.WIPE_MEMBER: Text("Clear the old etcd member", "清除原 etcd 成员数据"),
     StepAction.ADD_MEMBER: Text("Add the etcd member", "加入 etcd 成员"),
     StepAction.PROMOTE_DR: Text("Promote the DR database", "将灾备中心数据库提升为主库"),

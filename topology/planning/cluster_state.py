@@ -113,6 +113,7 @@ class ClusterState:
         holder_host: The host that holds the city cluster's leader lease, if one is known to.
         outdated: While there is no primary, the sites that cannot be elected because they may lack writes.
         data_copies: The data at each site whose database server responds.
+        needs_partner: Whether commits wait for a second site, because no approved plan has waived that.
         kind: The service's kind, which selects the steps of its plans.
     """
 
@@ -137,6 +138,7 @@ class ClusterState:
     outdated: frozenset[str] = frozenset()
     kind: str = "postgresql"
     data_copies: Mapping[str, DataCopy] = field(default_factory=dict)
+    needs_partner: bool = False
 
     @property
     def database_sites(self) -> tuple[str, ...]:

@@ -12,7 +12,14 @@ from topology.planning import group_rules as group
 from topology.planning import predicates
 from topology.planning.city_rules import FORCE_ETCD, expect_etcd_forced
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, Tristate
-from topology.planning.shared_rules import FENCE, PROVE_OFF, VERIFY_WRITE, build_route_rule, expect_chosen_primary
+from topology.planning.shared_rules import (
+    FENCE,
+    PROVE_OFF,
+    SERVE_ALONE,
+    VERIFY_WRITE,
+    build_route_rule,
+    expect_chosen_primary,
+)
 from topology.planning.steps import PlanContext, RequiredApproval, StepAction, StepRule, UndoPolicy
 
 
@@ -79,5 +86,6 @@ ROUTE_SERVICE = replace(
 )
 FORCED_FAILOVER = (
     *map(_limit_to_sole_survivor, (PROVE_OFF, FENCE, replace(FORCE_ETCD, expect=_expect_lease_expired))),
-    *(STOP_NEWEST, STOP_MEMBER, FORCE_PROMOTION, group.FORCE_MEMBER, ROUTE_SERVICE, VERIFY_WRITE, group.RELEASE_HELD),
+    *(STOP_NEWEST, STOP_MEMBER, FORCE_PROMOTION, SERVE_ALONE, group.FORCE_MEMBER),
+    *(ROUTE_SERVICE, VERIFY_WRITE, group.RELEASE_HELD),
 )

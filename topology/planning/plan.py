@@ -17,6 +17,7 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
     PlanKind.REPROTECT: city_rules.REPROTECT,
     PlanKind.TAKEOVER: city_rules.TAKEOVER,
     PlanKind.TAKE_BACK: city_rules.TAKE_BACK,
+    PlanKind.SERVE_ALONE: city_rules.ALONE,
     PlanKind.RESTART: city_rules.RESTART,
     PlanKind.CITY_FAILOVER: dr_rules.CITY_FAILOVER,
     PlanKind.CITY_SWITCHOVER: dr_rules.CITY_SWITCHOVER,

@@ -94,6 +94,12 @@ def is_sync_standby(state: ClusterState, _context: PlanContext, target: str) -> 
     return to_tristate(None if state.copies is None or state.quorum is not Tristate.YES else target in state.copies)
 
 
+def commits_without_lost(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
+    """Return whether the new primary needs no second site, or has a synchronous standby at a surviving active site."""
+    partners = (state.copies or frozenset()) - {context.to, *context.lost}
+    return to_tristate(not state.needs_partner or (context.to in state.city and bool(partners)))
+
+
 def lease_is_known(state: ClusterState, _context: PlanContext, _target: str) -> Tristate:
     return to_tristate(None if state.holder == UNKNOWN_SITE else True)
 

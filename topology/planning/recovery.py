@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.planning import candidates, predicates
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.plan import build_plan
+from topology.planning.shared_rules import GROUP_KINDS
 from topology.planning.steps import Condition, Plan, PlanContext, PlanKind, PlanRefusal
 
 _EMPTY_CONTEXT = PlanContext((), "")
@@ -86,6 +87,17 @@ def diagnose_service(
         tuple(refused),
         fix,
     )
+
+
+def plan_serving_alone(diagnosis: ServiceDiagnosis, state: ClusterState) -> ServiceDiagnosis:
+    """Add the plan that `recover --alone` asks for, if the primary has no standby at another active site to wait for.
+
+    No diagnosis chooses it: a partner usually returns, and only people can judge whether to wait for that.
+    """
+    if diagnosis.leader == NO_SITE or not state.needs_partner or state.kind in GROUP_KINDS:
+        return diagnosis
+    plan = build_plan(PlanKind.SERVE_ALONE, state, PlanContext((), diagnosis.leader))
+    return replace(diagnosis, plan=plan) if isinstance(plan, Plan) and plan.needs_second_person else diagnosis
 
 
 def apply_client_probes(diagnosis: ServiceDiagnosis, writes: Tristate, all_served: Tristate) -> ServiceDiagnosis:

@@ -47,7 +47,7 @@ def expect_chosen_primary(state: ClusterState, context: PlanContext, target: str
     if context.to != state.dr:
         return expect_new_primary(state, context, target)
     promoted = state.with_follows(ClusterSide.DR, Tristate.NO).with_nodes({state.dr: NodeRole.PRIMARY})
-    return replace(promoted, holder=NO_SITE, writes=Tristate.UNKNOWN)
+    return replace(promoted, holder=NO_SITE, writes=Tristate.UNKNOWN, needs_partner=False)
 
 
 def expect_fenced(state: ClusterState, _context: PlanContext, target: str) -> ClusterState:
@@ -163,6 +163,22 @@ VERIFY_WRITE = StepRule(
         "只有客户端得到确认的写入才能证明服务已恢复",
     ),
     kinds=ALL_KINDS,
+)
+SERVE_ALONE = StepRule(
+    id="serve-alone",
+    action=StepAction.SERVE_ALONE,
+    targets=target_new_primary,
+    guard=predicates.has_primary,
+    done=predicates.commits_without_lost,
+    expect=lambda state, _context, _target: replace(state, needs_partner=False),
+    undo=UndoPolicy.NONE,
+    consent=RequiredApproval.SECOND_PERSON,
+    predicted_s=0.5,
+    timeout_s=30.0,
+    reason=Text(
+        "commits stop waiting for a second site, so the loss of this one loses them until a standby is back",
+        "提交不再等待第二个中心：在备库恢复之前，该中心失效会丢失这些数据",
+    ),
 )
 UNFENCE = StepRule(
     id="unfence",

@@ -18,6 +18,8 @@ from dr_drills.evidence.report.record import RunRecord
 Figures = dict[str, Any]
 SAME_COMMIT_S = 0.001
 """Two hosts' times for one commit can differ by this much, because some sources round to milliseconds."""
+MAX_STANDBY_GAP_S = 30.0
+"""A lost standby that returns further behind the promoted copy than this may have come back from a snapshot."""
 
 
 @dataclass(frozen=True)
@@ -68,19 +70,40 @@ class ServiceEvidence:
         return [at for at in (*held, *self.saved_commits) if self._is_before_promotion(at)]
 
     @cached_property
+    def _returned_hosts(self) -> list[Mapping[str, Any]]:
+        """The first later reading in which every host of the lost sites showed its commits."""
+        lost, later = self.failed_runs[-1]["lost"], [run for run in self.runs if run not in self.failed_runs]
+        readings = ([host for host in self._list_hosts([run]) if host["site"] in lost] for run in later)
+        return next((one for one in readings if all(host.get("commits") for host in one)), [])
+
+    @cached_property
     def last_old_commit(self) -> float | None:
         """The old primary's very last commit. It is known only if every lost host returned with its data unchanged.
 
         A host that returns empty, older or already resynchronised has nothing to save, which proves nothing.
         """
-        if self.kept_at is None:
+        if self.kept_at is None or not self._returned_hosts:
             return None
-        lost, later = self.failed_runs[-1]["lost"], [run for run in self.runs if run not in self.failed_runs]
-        readings = ([host for host in self._list_hosts([run]) if host["site"] in lost] for run in later)
-        if not (hosts := next((one for one in readings if all(host.get("commits") for host in one)), None)):
-            return None
-        newest = max(*self.saved_commits, *(at for host in hosts for at in host["commits"]), 0.0)
+        newest = max(*self.saved_commits, *(at for host in self._returned_hosts for at in host["commits"]), 0.0)
         return newest if newest >= self.kept_at - SAME_COMMIT_S and self._is_before_promotion(newest) else None
+
+    @cached_property
+    def has_every_acknowledged_write(self) -> bool:
+        """Whether the promoted copy is proved complete, so that any commits that it lacks were never acknowledged.
+
+        Either it had the record that commits waited for it, or each commit needed two sites, and of the two that were
+        lost, one came back without a later commit.
+        """
+        if not self.failed_runs:
+            return False
+        run, kept = self.failed_runs[0], self.kept_at
+        if self.name in run.get("lossless", ()) and run["to"] == self.failed_runs[-1]["to"]:
+            return True
+        if self.name not in run.get("at_two_sites", ()) or kept is None or self.last_old_commit is None:
+            return False
+        contained = {site for one in self.runs for site in one.get("contained", {}).get(self.name, ())}
+        hosts = (host for host in self._returned_hosts if host["site"] in contained)
+        return len(run["lost"]) == 2 and any(max(host["commits"]) > kept - MAX_STANDBY_GAP_S for host in hosts)
 
     def bound_outage(self) -> Figures:
         served = max(self.old_commits, default=None)
@@ -101,6 +124,10 @@ class ServiceEvidence:
     def bound_loss(self) -> Figures:
         """Return the span of the writes that may be lost, the age of the oldest, and the number that was saved."""
         kept, last, count = self.kept_at, self.last_old_commit, self.returned.get("transactions")
+        if self.has_every_acknowledged_write:
+            at = kept or self.failed_runs[-1]["still_down_at"]
+            nothing = {"low_s": 0.0, "high_s": 0.0, "transactions": 0, "exact": True}
+            return {"from": at, "until": at, **nothing, "at_two_sites": True}
         is_nothing_lost = kept is not None and last is not None and last <= kept + SAME_COMMIT_S
         if not count and not (count == 0 and is_nothing_lost):
             count = None
@@ -129,7 +156,7 @@ _COMBINERS: dict[str, Callable[[list[Any]], Any]] = {
     **dict.fromkeys(("began_earliest", "began_latest", "from"), min),
     **dict.fromkeys(("ended_earliest", "ended_latest", "until", "low_s", "high_s"), max),
     "transactions": sum,
-    "exact": all,
+    **dict.fromkeys(("exact", "at_two_sites"), all),
 }
 _TIME_KEYS = frozenset({"began_earliest", "began_latest", "ended_earliest", "ended_latest", "from", "until"})
 
@@ -162,7 +189,7 @@ def build_incident(record: RunRecord) -> dict[str, Any] | None:
 
 def _combine(parts: Sequence[Figures]) -> Figures:
     """Return the figures that cover several databases. What is unknown for one is unknown for all."""
-    columns = {key: [part[key] for part in parts] for key in parts[0]}
+    columns = {key: [part[key] for part in parts] for key in parts[0] if all(key in part for part in parts)}
     return {key: None if None in values else _COMBINERS[key](values) for key, values in columns.items()}
 
 

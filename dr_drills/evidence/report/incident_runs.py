@@ -48,7 +48,18 @@ def _extract_run(record: RunRecord) -> IncidentRun:
     promotion = next((event for event in events if event.row == "promote" and record.approvals), events[0])
     restored = {name: at for name in script["services"] if (at := _find_first_write(record, name))}
     longest = summarize_outages(record.measured.get("whole"), record.measured.get("early") or ())
+    # These keys are left out when empty, so that the reports of journals without them stay the same.
+    proofs = {
+        "lossless": facts.get("stated_loss", {}).get("lossless"),
+        "at_two_sites": facts["incident"].get("at_two_sites"),
+        "contained": {
+            event.data["service"]: event.data["contained"]
+            for event in record.select_events(EventKind.STEP_DONE)
+            if event.data.get("contained")
+        },
+    }
     return {
+        **{name: services for name, services in proofs.items() if services},
         "run": facts["run"],
         "plan": request["kind"],
         "began": events[0].at,

@@ -51,6 +51,12 @@ def describe_loss(incident: Incident) -> Text:
     """Say which writes are or may be lost. This also accepts an entry of the incident's `services`."""
     loss = incident["loss"]
     count, span = loss["transactions"], _describe_span(loss)
+    if loss.get("at_two_sites"):
+        return Text(
+            "none: 0 acknowledged writes are lost, because each commit waited for a second site; "
+            "any commits that the old primary saves were never acknowledged",
+            "无：丢失的已确认写入为 0，因为每次提交都等待过第二个中心；原主库另行保存的提交均未获得确认",
+        )
     if count == 0:
         return Text("none: the returned hosts had no later commit", "无：恢复的主机上没有更晚的提交")
     if count is None:

@@ -54,7 +54,14 @@ def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanC
     if step.rule.id == SAVE_LOST.id:  # A failback has the step `rebuild-city` for this.
         _wipe_conflicting_servers(tools, counts, reference)
     rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
-    tools.record_evidence(tools.service_evidence.with_saved(rows))
+    tools.record_evidence(tools.service_evidence.with_saved(rows, _list_contained_sites(tools, counts)))
+
+
+def _list_contained_sites(tools: ActionTools, counts: DivergenceReports) -> tuple[str, ...]:
+    """Return the sites whose servers were all counted exactly, and have no commit that the new primary lacks."""
+    contained = {name for name, one in counts.items() if one and one["exact"] and not one["transactions"]}
+    servers = tools.database.servers
+    return tuple(sorted({one.site for one in servers} - {one.site for one in servers if one.name not in contained}))
 
 
 def _wipe_conflicting_servers(tools: ActionTools, counts: DivergenceReports, reference: list[list[int]]) -> None:

@@ -17,8 +17,9 @@ from health.postgresql.view import LEADER_ROLES
 from health.probes.patroni import PORT, PatroniReading, read_patroni
 from inventories.clusters import sql_identifier
 from inventories.fleet import Host
+from playbooks.host.database.patroni_leadership import WAIVER
 from topology.planning.cluster_state import NO_SITE, ClusterState
-from topology.planning.steps import PlanContext, PlanStep
+from topology.planning.steps import PlanContext, PlanStep, RequiredApproval
 
 REST_USER = "patroni"
 REST_PASSWORD_KEY = "restapi"  # noqa: S105 - the key under which the password is stored, not the password
@@ -103,14 +104,23 @@ def promote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, st
     """Promote the DR standby cluster, and discard earlier timeline comparisons because a new timeline begins."""
     del state, context
     tools.record_evidence(tools.service_evidence.with_fork_result(forked=None).with_saved(None))
+    # After a planned move, commits go on waiting for a second site, which is then an active one.
+    waiver = {WAIVER: True} if step.rule.consent is RequiredApproval.SECOND_PERSON else {}
     send_patroni_request(
         tools,
         _pick_responding_member(tools, tools.get_cluster_at(step.target)),
         "PATCH",
         "/config",
-        {"standby_cluster": None, "slots": _build_city_slots(tools)},
+        {"standby_cluster": None, "slots": _build_city_slots(tools), **waiver},
         API_TIMEOUT_S,
     )
+
+
+def waive_second_site(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Let the primary of a strict database commit alone. Its guard ends that when the other active site is back."""
+    del state, context
+    member = _pick_responding_member(tools, tools.get_cluster_at(step.target))
+    send_patroni_request(tools, member, "PATCH", "/config", {WAIVER: True}, API_TIMEOUT_S)
 
 
 def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:

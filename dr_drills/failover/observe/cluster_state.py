@@ -74,6 +74,8 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
     follows = {
         side: _is_standby_cluster(cluster, snapshot) for side, cluster in _get_clusters_by_side(database).items()
     }
+    promoted_dr = database.dr if follows[ClusterSide.DR] is Tristate.NO else None
+    serving = _keys_or_none(snapshot.keys.get(promoted_dr.scope)) if promoted_dr else record
     return ClusterState(
         sites=sites,
         nodes=nodes,
@@ -97,6 +99,7 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
         holder_host=server.name if city and (server := database.find_member(city.leader)) else "",
         outdated=_find_outdated_sites(database, city, snapshot.readings),
         data_copies=describe_wal_copies(database, snapshot.readings.of(read_patroni), record),
+        needs_partner=serving is not None and serving.needs_partner,
     )
 
 

@@ -46,7 +46,7 @@ class StepEvidence:
     have diverged; it is None until they are compared. `forced` is the site where a new etcd cluster was forced, and
     `wiped` are the sites whose etcd data was deleted. `prepared` is the target site of a prepared switchover. `saved`
     lists the backups of writes that the new primary lacks; it is empty if there were no such writes, and None until
-    they are counted.
+    they are counted. `contained` are the sites at which that count found no such write on any server.
     """
 
     off: Mapping[str, OffProof] = field(default_factory=dict)
@@ -57,6 +57,7 @@ class StepEvidence:
     prepared: str = ""
     checkpointed: bool = False
     saved: tuple[Mapping[str, Any], ...] | None = None
+    contained: tuple[str, ...] = ()
 
     def with_checkpoint(self) -> StepEvidence:
         return replace(self, checkpointed=True)
@@ -64,8 +65,8 @@ class StepEvidence:
     def with_prepared(self, site: str) -> StepEvidence:
         return replace(self, prepared=site, checkpointed=False)
 
-    def with_saved(self, copies: tuple[Mapping[str, Any], ...] | None) -> StepEvidence:
-        return replace(self, saved=copies)
+    def with_saved(self, copies: tuple[Mapping[str, Any], ...] | None, contained: tuple[str, ...] = ()) -> StepEvidence:
+        return replace(self, saved=copies, contained=contained)
 
     def with_off_proof(self, site: str, proof: OffProof) -> StepEvidence:
         return replace(self, off={**self.off, site: proof})

@@ -15,6 +15,7 @@ from govcloud.text import Text
 from health.probes.etcd import call_etcd, encode_base64
 from health.probes.http_client import ProbeClient
 from health.probing import ParallelCaller
+from playbooks.host.database.patroni_leadership import WAIVER
 from topology.planning.cluster_state import NO_SITE
 
 
@@ -69,6 +70,12 @@ class PatroniKeys:
         """Whether the cluster is configured as a standby cluster; None if it has no configuration yet."""
         response = self.get_json("config")
         return bool(response.get("standby_cluster")) if isinstance(response, dict) else None
+
+    @property
+    def needs_partner(self) -> bool:
+        """Whether the commits of the cluster's primary wait for a second site."""
+        config = self.get_json("config") or {}
+        return bool(config.get("synchronous_mode_strict") and not config.get(WAIVER))
 
 
 def build_key_path(scope: str, name: str) -> str:

@@ -21,6 +21,12 @@ class DataLossEstimate:
     rows_per_s: float | None = None
     parts: tuple[DataLossEstimate, ...] = ()
     is_lossless: bool = False
+    service: str = ""
+
+    def list_lossless_services(self) -> list[str]:
+        if self.parts:
+            return sorted(name for part in self.parts for name in part.list_lossless_services())
+        return [self.service] if self.is_lossless else []
 
     def seconds(self, now: datetime) -> float:
         """Return the most seconds of writes that can be lost, assuming the old primary kept writing until `now`."""

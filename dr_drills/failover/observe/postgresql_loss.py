@@ -13,6 +13,7 @@ from govcloud.parallel import Unknown, call_parallel
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PatroniReading, read_patroni
 from inventories.fleet import Host
+from playbooks.host.database.patroni_leadership import READ_PARTNER
 
 QUERY_TIMEOUT_S = 3.0
 COUNT_ROWS_SCRIPT = r"""
@@ -26,6 +27,14 @@ awk -F 'desc: ' '
   END { print rows + 0, first, last }'
 """
 """Prints how many rows changed in the two newest WAL files, and the times of the first and the last commit there."""
+IS_COMPLETE = f"""SELECT count(*) FROM ({READ_PARTNER}) AS partner(record), pg_stat_activity
+WHERE record::jsonb @> jsonb_build_object('member', :'member', 'is_complete', true)
+AND backend_type = 'startup' AND backend_start < pg_last_xact_replay_timestamp()"""  # noqa: S608 - constants
+"""Prints 1 if this standby has the primary's record that every commit waits for it.
+
+A server that was started after its last transaction may have come back from a snapshot, so its record proves nothing.
+"""
+RUN_QUERY_SCRIPT = 'cd / && printf %s "$1" | runuser -u postgres -- psql -XqAt -v ON_ERROR_STOP=1 -v member="$2"'
 
 
 def estimate_data_loss(
@@ -38,6 +47,7 @@ def estimate_data_loss(
     argv = ("sh", "-c", f"{POSTGRESQL_PATHS_SCRIPT}set -- $data/pg_wal $bin/pg_waldump; {COUNT_ROWS_SCRIPT}")
     calls = {server: partial(hosts.run, server.name, argv, QUERY_TIMEOUT_S) for server in servers} if hosts else {}
     counts = {server: one for server, one in call_parallel(calls, QUERY_TIMEOUT_S).items() if isinstance(one, str)}
+    complete = _list_complete_standbys(servers, hosts) if hosts else set()
     by_service: dict[str, DataLossEstimate] = {}
     for server in servers:
         counted = counts.get(server, "")
@@ -46,8 +56,19 @@ def estimate_data_loss(
             return None
         if other := by_service.get(server.service):  # Either standby may be the one that is promoted.
             newest = min(newest, other.newest)
-        by_service[server.service] = DataLossEstimate(newest, parse_write_rate(counted))
+        # Of several servers at the DR site, the promotion takes the standby leader.
+        leaders = [one for one in complete if one.service == server.service and statuses[one].role == "standby_leader"]
+        by_service[server.service] = DataLossEstimate(
+            newest, parse_write_rate(counted), is_lossless=bool(leaders), service=server.service
+        )
     return combine_estimates(list(by_service.values()))
+
+
+def _list_complete_standbys(servers: Sequence[Host], hosts: CommandRunner) -> set[Host]:
+    argv = ("sh", "-c", RUN_QUERY_SCRIPT, "partner", IS_COMPLETE)
+    calls = {one: partial(hosts.run, one.name, (*argv, one.name), QUERY_TIMEOUT_S) for one in servers}
+    answers = call_parallel(calls, QUERY_TIMEOUT_S)
+    return {server for server, answer in answers.items() if isinstance(answer, str) and answer.strip() == "1"}
 
 
 def _read_statuses(servers: Sequence[Host], client: ProbeClient) -> dict[Host, PatroniReading]:

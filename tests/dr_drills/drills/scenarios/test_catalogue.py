@@ -23,7 +23,7 @@ from topology.model import Drill
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite
 
 RECOVERY_SCENARIOS = {
-    *("city-failover", "failback", "failover", "reprotect", "restart", "take-back", "takeover"),
+    *("city-failover", "failback", "failover", "reprotect", "restart", "take-back", "takeover", "serve-alone"),
     *("switchover", "city-switchover", "forced-failover"),
 }
 """They carry out one plan by itself, are run by hand, and most cannot be foreseen where all is well."""

@@ -66,11 +66,14 @@ def build_failover(
     seen_down: float = SEEN_DOWN,
     name: str = FIRST_RUN,
     rpo_s: float = 0.0,
+    lossless: Sequence[str] = (),
+    at_two_sites: Sequence[str] = (),
 ) -> tuple[Event, ...]:
     """Return the journal of the failover, whose test clients saw a short outage and lost nothing."""
     run, incident = Builder(), {"seen_down": {SERVICE: at(seen_down)}, "earlier": []}
     witness = {"who": "wu.min", "site": "anxi", "signed_at": (START - timedelta(seconds=60)).isoformat()}
-    began = build_facts(name, DR, incident, rpo_s)
+    began = build_facts(name, DR, {**incident, "at_two_sites": at_two_sites}, rpo_s)
+    began |= {"stated_loss": {"lossless": lossless}} if lossless else {}
     run.at(0, EventKind.RUN_BEGAN, **began, witnesses=[witness])
     run.at(1, EventKind.HOSTS_READ, "before", hosts=hosts)
     run.at(2, EventKind.APPROVAL, "second-person", **AGREED)
@@ -83,12 +86,17 @@ def build_failback(
     hosts: Sequence[Mapping[str, Any]] = RETURNED,
     copies: Sequence[Mapping[str, Any]] = (COPY,),
     cloud: str = "quanzhou",
+    contained: Sequence[str] = (),
     **changes: Any,
 ) -> tuple[Event, ...]:
     """Return the journal of the failback that follows `first`. `changes` override its test clients' measurements."""
     run, incident = Builder(), {"seen_down": {}, "earlier": list_incident_runs(RunRecord(tuple(first)))}
     run.at(1000, EventKind.RUN_BEGAN, **build_facts(SECOND_RUN, "donghai", incident, 0.0) | {"cloud": cloud})
     run.at(1001, EventKind.HOSTS_READ, "before", hosts=hosts)
+    if contained:
+        step = {"step": "save-diverged", "rule": "save-diverged", "service": SERVICE}
+        run.at(1002, EventKind.STEP_INTENT, "save-diverged", **step)
+        run.at(1003, EventKind.STEP_DONE, "save-diverged", answer="yes", seconds=1.0, contained=contained, **step)
     total = {"copies": copies, "transactions": sum(one["transactions"] for one in copies), "exact": True}
     run.at(1030, EventKind.HOSTS_READ, "after", services={SERVICE: total})
     return finish(run, 1040, changes)

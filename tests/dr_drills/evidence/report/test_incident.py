@@ -105,6 +105,34 @@ def test_nothing_saved_is_not_nothing_lost(primary):
     assert judge(build_failback(build_failover(), UNCHANGED, copies=()))[1]["R02"] == "pass"
 
 
+def test_promotion_with_a_proof_loses_nothing_from_its_first_report():
+    """The commits that the old primary saves later were waiting for the DR site."""
+    first = build_failover(lossless=[story.SERVICE])
+
+    for incident, verdicts in map(judge, (first, build_failback(first))):
+        assert (incident["loss"]["transactions"], verdicts["R02"]) == (0, "pass")
+    assert judge(build_failover(lossless=["another"]))[1]["R02"] == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("at_two_sites", "contained", "standby_at", "lost"),
+    [
+        ([story.SERVICE], ["anxi"], story.REPLICATED - 1, 0),
+        ([], ["anxi"], story.REPLICATED - 1, 30),
+        ([story.SERVICE], [], story.REPLICATED - 1, 30),
+        ([story.SERVICE], ["anxi"], story.REPLICATED - 3600, 30),
+    ],
+    ids=["one site has them", "one site sufficed", "both sites have them", "the standby came back much older"],
+)
+def test_commits_at_one_site_only_were_never_acknowledged(at_two_sites, contained, standby_at, lost):
+    """This decides the incidents in which the second site was lost before the DR site got its record."""
+    hosts = [story.RETURNED[0], build_host("anxi", standby_at)]
+
+    incident, _ = judge(build_failback(build_failover(at_two_sites=at_two_sites), hosts, contained=contained))
+
+    assert incident["loss"]["transactions"] == lost
+
+
 def test_failback_without_the_first_journal_counts_but_cannot_judge():
     """The run then stands for the whole incident."""
     incident, verdicts = judge(build_failback())

@@ -20,7 +20,7 @@ from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.scripted import CONTEXT, HEALTHY, LOST, step, tools
 from tests.dr_drills.pretence import certified, serving
 from topology.planning.city_rules import SWITCH
-from topology.planning.dr_rules import DEMOTE_DR, PROMOTE_DR
+from topology.planning.dr_rules import DEMOTE_DR, DR_TAKES_OVER, PROMOTE_DR
 from topology.planning.steps import PlanContext
 
 SYNC = f'{{"leader": "{city.PRIMARY}", "sync_standby": "{city.STANDBY}"}}'
@@ -54,14 +54,15 @@ def held(leader: str = city.PRIMARY) -> PatroniKeys:
     return PatroniKeys("citizen-db", 9, {"leader": EtcdValue(leader, 3), "sync": EtcdValue(SYNC, 4)})
 
 
-def test_dr_promotion_removes_standby_configuration(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Earlier timeline comparisons are discarded, because a new timeline begins."""
+@pytest.mark.parametrize(("rule", "waiver"), [(PROMOTE_DR, {"second_site_waived": True}), (DR_TAKES_OVER, {})])
+def test_dr_promotion_removes_standby_configuration(monkeypatch: pytest.MonkeyPatch, rule, waiver) -> None:
+    """Only an approved one lets the DR site commit alone. A new timeline begins, so comparisons are discarded."""
     with local_patroni(monkeypatch) as (action_tools, requests):
         action_tools.record_evidence(action_tools.service_evidence.with_fork_result(forked=False))
-        patroni.promote_dr(action_tools, LOST, CONTEXT, step(PROMOTE_DR, "changle"))
+        patroni.promote_dr(action_tools, LOST, CONTEXT, step(rule, "changle"))
 
     assert requests == [
-        ("PATCH", "/config", {"standby_cluster": None, "slots": {"citizen_db_city": {"type": "physical"}}})
+        ("PATCH", "/config", {"standby_cluster": None, "slots": {"citizen_db_city": {"type": "physical"}}, **waiver})
     ]
     assert action_tools.service_evidence.forked is None
 
