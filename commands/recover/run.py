@@ -334,11 +334,13 @@ def switchover(console: Console, path: Path, options: RecoverOptions, service: s
     """Move the primary of one database service, or of all, to another site; return the exit code."""
     from dr_drills.drills.cloud import connect_to_cloud
     from dr_drills.drills.drill import start_run
+    from dr_drills.drills.guards.etcd import require_equal_etcd_members
     from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
     from dr_drills.repair.client_probes import probe_clients
 
     console.limit_width()
     connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
+    require_equal_etcd_members(connection.fleet, connection.credentials)
     planned = plan_switchover(connection, options.to, service=service)
     result.way_out = output.describe_plan(planned)
     say_lines(console, output.describe_actions((), RecoveryAssessment({}, planned)))
