@@ -52,6 +52,12 @@ LanguageOption = Annotated[
 Debug = Annotated[bool, typer.Option("--debug", help=Text("show tracebacks", "显示程序回溯").say(LANG))]
 _GLOBAL_OPTIONS = {"as_json": AsJson, "lang": LanguageOption, "debug": Debug}
 _DEFAULTS = {"as_json": False, "lang": None, "debug": False}
+_CONSENT_OPTIONS = frozenset({"yes", "approval"})
+"""A command with one of these options acts on somebody's consent, so it reads its topology only once."""
+_EDITS_IGNORED = Text(
+    "the topology or a file that it names changed while this command ran; the command did not use those changes",
+    "命令执行期间拓扑或其引用的文件有改动；本命令未使用这些改动",
+)
 
 
 def _print_version(wanted: bool) -> None:  # noqa: FBT001 - typer calls it with the value alone
@@ -160,7 +166,15 @@ def _wrap_command(function: Callable[..., int | None]) -> Callable[..., None]:
 
     def call(console: Console, given: dict[str, Any]) -> int | None:
         chosen = {name: given.get(name) or choose_topology(console, mark) for name, mark in topologies.items()}
-        return function(console, **given | chosen)
+        if not given.keys() & _CONSENT_OPTIONS or given.get("watch"):  # a watch must follow later deployments
+            return function(console, **given | chosen)
+        from topology.language.read_once import freeze_inputs, have_inputs_changed
+
+        with freeze_inputs():
+            code = function(console, **given | chosen)
+            if have_inputs_changed():
+                console.note(_EDITS_IGNORED)
+            return code
 
     @wraps(function)
     def framed(*, as_json: bool, lang: Lang | None, debug: bool, context: typer.Context, **given: Any) -> None:

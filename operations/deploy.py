@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from govcloud.errors import GateRefused, GovcloudError, Interrupted
 from govcloud.text import Text
 from operations.deployment_plan import DeploymentPlan
+from topology.language.read_once import freeze_inputs
 
 if TYPE_CHECKING:
     from health.smoke_tests.verify import VerifyReport
@@ -102,6 +103,7 @@ class HostOptions:
     retire_data: frozenset[str] = frozenset()
 
 
+@freeze_inputs()
 def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTerminal) -> DeployReport:
     """Run the deployment phases up to `build.until`.
 

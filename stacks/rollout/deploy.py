@@ -6,20 +6,20 @@ import os
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from threading import Event
 
-from govcloud.errors import GateRefused, Interrupted
+from govcloud.errors import GateRefused, InputInvalid, Interrupted
 from govcloud.text import Text
 from stacks.engine.events import Op
 from stacks.image_files import image_hashes
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
 from stacks.rollout.build_lock import lock_for_build
-from stacks.rollout.deployed_topology import read_manifest, save_deployed_topology
+from stacks.rollout.deployed_topology import collect_topology_files, read_manifest, save_deployed_topology
 from stacks.rollout.hosts_first import build_hosts_first
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
@@ -35,7 +35,7 @@ from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.store.sharing import PushState
 from stacks.store.site_lease import SiteLease
 from topology.addressing import ledger
-from topology.load import read
+from topology.language.read_once import freeze_inputs, have_inputs_changed
 
 BackendsFactory = Callable[[Workspace, RunOptions, Terminal], DeployBackends]
 DeployGate = Callable[[Workspace], None]
@@ -66,6 +66,7 @@ def preview(
         return report
 
 
+@freeze_inputs()
 def deploy(
     source: Path,
     options: RunOptions,
@@ -92,7 +93,7 @@ def deploy(
             after planning. Nothing was changed.
     """
     started_at = time.monotonic()
-    workspace = open_workspace(source, os.environ, options.sites, options.departments)
+    workspace = _read_all_inputs(source, options)
     with lock_for_build(workspace, options, terminal.note) as (stop, push_state, site_lease):
         plan, backends = _plan_or_refuse(workspace, options, terminal, make, stop)
         gate(workspace)
@@ -126,6 +127,14 @@ def deploy(
                 results = rolling.run(run(stacks), run, stop)
         report = build_run_report(workspace, plan, results, stop, started_at, backends)
         return replace(report, waiting=rolling.waiting, seconds=board.seconds)
+
+
+def _read_all_inputs(source: Path, options: RunOptions) -> Workspace:
+    """Read the topology and the files that it names, which `freeze_inputs` then keeps for the whole deployment."""
+    workspace = open_workspace(source, os.environ, options.sites, options.departments)
+    with suppress(InputInvalid):  # saving the files reports this
+        collect_topology_files(workspace)
+    return workspace
 
 
 def _save_topology(workspace: Workspace, site_lease: SiteLease | None, terminal: Terminal) -> None:
@@ -211,11 +220,11 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
 
 def _refuse_changed_inputs(workspace: Workspace) -> None:
     images = image_hashes(workspace.cloud, workspace.folder)
-    if read(workspace.source).digest != workspace.digest or images != workspace.images:
+    if have_inputs_changed() or images != workspace.images:
         raise GateRefused(
             Text(
-                "the topology or an image changed after the plan was made; nothing was deployed",
-                "计划之后拓扑或镜像又有改动；未做任何修改",
+                "the topology or a file that it names changed after the plan was made; nothing was deployed",
+                "计划之后拓扑或其引用的文件又有改动；未做任何修改",
             ),
             code="topology-changed-after-plan",
             where=str(workspace.source),

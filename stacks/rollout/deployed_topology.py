@@ -18,6 +18,7 @@ from stacks.store.folder import LOCAL_ONLY_NAMES, TEMPORARY_SUFFIXES
 from topology.addressing.ledger import ledger_path
 from topology.derived.applications import list_applications
 from topology.derived.program_files import read_program_files
+from topology.language.read_once import read_optional_file
 from topology.language.source import LEDGER_SUFFIX, read_sources
 
 TOPOLOGY_FOLDER, MANIFEST_FILE = "topology", "topology.json"
@@ -90,7 +91,7 @@ def collect_topology_files(workspace: Workspace) -> tuple[dict[str, bytes], dict
     approvers = source / "approvers" if source.is_dir() else source.with_suffix(".approvers")
     files = {os.path.relpath(file.path, folder): file.content for file in read_sources(source)}
     companions = (ledger_path(source), approvers, approvers.with_name(f"{approvers.name}.sig"))
-    files |= {path.name: path.read_bytes() for path in companions if path.is_file()}
+    files |= {path.name: data for path in companions if (data := read_optional_file(path)) is not None}
     images, artifacts = {image.file for image in workspace.cloud.images.values() if image.file}, set[str]()
     for application in list_applications(workspace.cloud):
         if program := application.spec.program:
@@ -103,8 +104,8 @@ def collect_topology_files(workspace: Workspace) -> tuple[dict[str, bytes], dict
             omitted[name] = "outside"
         elif (folder / name).stat().st_size > _MAX_BINARY_BYTES:
             omitted[name] = "too-large"
-        else:
-            files[name] = (folder / name).read_bytes()
+        elif (data := read_optional_file(folder / name)) is not None:
+            files[name] = data
     for name in files:
         if name.endswith(TEMPORARY_SUFFIXES) or LOCAL_ONLY_NAMES.intersection(Path(name).parts):
             omitted[name] = "reserved-name"

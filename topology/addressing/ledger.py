@@ -12,6 +12,7 @@ from govcloud.text import Text
 from topology.addressing import addresses, ledger_text
 from topology.addressing.ledger_text import LedgerPositions
 from topology.addressing.slots import AddressLedger
+from topology.language.read_once import read_once, reread
 from topology.model import Cloud
 
 SIZE_LIMIT = 4 * 1024 * 1024
@@ -56,6 +57,7 @@ def write_ledger(path: Path, ledger: AddressLedger) -> bool:
         what = Text(f"the address ledger cannot be written: {error.strerror}", f"无法写入地址台账：{error.strerror}")
         fix = Text("check the free space and write permissions, then retry", "请检查磁盘空间和写权限后重试")
         raise OutsideFailed(what, code="ledger-write-failed", where=str(path), fix=fix) from error
+    reread(path)
     return True
 
 
@@ -64,6 +66,7 @@ def _load(path: Path) -> tuple[AddressLedger, LedgerPositions]:
     return (AddressLedger(), {}) if text is None else ledger_text.parse_ledger(text, str(path))
 
 
+@read_once
 def _read_text(path: Path) -> str | None:
     try:
         if not path.exists():

@@ -13,6 +13,7 @@ from pathlib import Path, PurePosixPath
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
+from topology.language.read_once import read_once
 from topology.language.source import printable_path
 from topology.model.applications import Program
 
@@ -89,6 +90,7 @@ def read_program_files(topology_folder: Path, program: Program) -> tuple[Program
     return read_files_folder(root)
 
 
+@read_once
 def read_files_folder(root: Path) -> tuple[ProgramFile, ...]:
     """Return the files in a folder that mirrors a host's root directory. Raises like `read_program_files`."""
     files: dict[str, ProgramFile] = {}

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
+from topology.language.read_once import read_once
 
 MAX_FILE_BYTES = 8 * 1024 * 1024
 MAX_TOTAL_BYTES = 64 * 1024 * 1024
@@ -39,6 +40,7 @@ class TopologyFile:
     content: bytes
 
 
+@read_once
 def read_sources(path: Path) -> tuple[TopologyFile, ...]:
     """Return the files of the topology at `path`, sorted by name.
 
