@@ -73,6 +73,10 @@ def connection_variables(inventory: Inventory, target: SshTarget, host: str) -> 
         "ansible_host": target.route.address if target.route else address,
         "ansible_user": target.user,
         "ansible_ssh_private_key_file": str(target.key),
+        # ssh keeps the first value of an option, and Ansible puts these two settings before the common arguments.
+        # As variables, they take precedence over every ansible.cfg and environment.
+        "ansible_ssh_args": "-o ControlMaster=auto -o ControlPersist=60s",
+        "ansible_ssh_host_key_checking": "true",
         "ansible_ssh_common_args": shlex.join(ssh_options(target, address)),
         **server,
     }

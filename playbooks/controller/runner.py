@@ -33,6 +33,8 @@ STOP_TIMEOUT_S = 20.0
 _INHERITED_VARIABLES = ("HOME", "LANG", "LC_ALL", "TZ", "SSH_AUTH_SOCK", "USER", "KRB5CCNAME", "XDG_RUNTIME_DIR")
 """The environment variables passed on to Ansible; few, because ansible-runner writes its environment to a file."""
 _POLL_INTERVAL_S = 0.2
+_SSH_ARGUMENTS = "-o ControlMaster=auto -o ControlPersist=600s -o ConnectTimeout=10"
+"""One connection per host for the whole run; compression would cost the controller more than it saves."""
 
 
 @dataclass(frozen=True)
@@ -83,8 +85,6 @@ def child_environment(run_folder: Path, parent_environment: Mapping[str, str]) -
         "ANSIBLE_HOME": str(run_folder / "ansible"),
         "ANSIBLE_LOCAL_TEMP": str(run_folder / "ansible" / "tmp"),
         "ANSIBLE_SSH_CONTROL_PATH_DIR": str(run_folder / "cp"),
-        # One connection per host for the whole run; compression would cost the controller more than it saves.
-        "ANSIBLE_SSH_ARGS": "-o ControlMaster=auto -o ControlPersist=600s -o ConnectTimeout=10",
         # ansible-runner disables host key checking unless it is set explicitly.
         "ANSIBLE_HOST_KEY_CHECKING": "True",
         "ANSIBLE_NOCOLOR": "True",
@@ -99,7 +99,7 @@ def _run_folder(run: AnsibleRun, folder: Path) -> Iterator[Path]:
     run_folder.mkdir(mode=0o700)
     try:
         write_private(run_folder / "inventory.json", json.dumps(run.inventory))
-        write_private(run_folder / "secrets.json", json.dumps(run.secrets))
+        write_private(run_folder / "secrets.json", json.dumps({**run.secrets, "ansible_ssh_args": _SSH_ARGUMENTS}))
         plays = [json.loads(play) if isinstance(play, str) else {"import_playbook": str(play)} for play in run.plays]
         write_private(run_folder / "plays.yml", json.dumps(plays))
         yield run_folder

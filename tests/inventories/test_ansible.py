@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -86,6 +87,8 @@ def test_default_connection_variables_are_unchanged() -> None:
         "ansible_host": inventory.variables["quorum-far-1"]["govcloud_address"],
         "ansible_user": "debian",
         "ansible_ssh_private_key_file": "/run/k",
+        "ansible_ssh_args": "-o ControlMaster=auto -o ControlPersist=60s",
+        "ansible_ssh_host_key_checking": "true",
         "govcloud_server": "id-1",
     }
 
@@ -189,3 +192,38 @@ def list_unmarked_strings(value: object) -> list[str]:
             [] if set(value) == {UNSAFE} else [bare for item in value.values() for bare in list_unmarked_strings(item)]
         )
     return [bare for item in value for bare in list_unmarked_strings(item)] if isinstance(value, list) else []
+
+
+UNSAFE_CONFIG = Path(__file__).with_name("unchecked.cfg").read_text(encoding="utf-8")
+UNSAFE_ARGUMENTS = UNSAFE_CONFIG.partition("ssh_args = ")[2].strip()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("config", "environ"),
+    [
+        (UNSAFE_CONFIG, {}),
+        (
+            "",
+            {"ANSIBLE_SSH_HOST_KEY_CHECKING": "False"}
+            | {f"ANSIBLE_SSH_{kind}ARGS": UNSAFE_ARGUMENTS for kind in ("", "COMMON_", "EXTRA_")},
+        ),
+    ],
+)
+def test_user_settings_cannot_turn_off_host_key_checks(tmp_path: Path, config: str, environ: dict[str, str]) -> None:
+    """`ssh -G` prints the settings instead of connecting. As a control, they do affect a host of another inventory."""
+    inventory = Inventory((), {"ours": {"govcloud_address": "127.0.0.1"}}, {})
+    document = render_static_inventory(inventory, {"ours": SshTarget(tmp_path / "key", tmp_path / "known_hosts")})
+    document["all"]["hosts"]["other"] = {"ansible_host": "127.0.0.1"}
+    (tmp_path / "hosts.json").write_text(json.dumps(document))
+    (tmp_path / "ansible.cfg").write_text(config)
+    (ssh := tmp_path / "ssh").write_text('#!/bin/sh\nexec ssh -F /dev/null -G "$@"\n')
+    ssh.chmod(0o755)
+    environ = environ | {"ANSIBLE_CONFIG": str(tmp_path / "ansible.cfg"), "ANSIBLE_SSH_EXECUTABLE": str(ssh)}
+    argv = [BIN / "ansible", "all", "-i", "hosts.json", "-m", "raw", "-a", "true", "--tree", tmp_path]
+
+    subprocess.run(argv, env=os.environ | environ, cwd=tmp_path, stdin=subprocess.DEVNULL, timeout=120, check=True)
+
+    ours, other = (set(json.loads((tmp_path / host).read_text())["stdout_lines"]) for host in ("ours", "other"))
+    assert {"stricthostkeychecking true", f"userknownhostsfile {tmp_path / 'known_hosts'}"} <= ours
+    assert {"stricthostkeychecking false", "userknownhostsfile /dev/null"} <= other

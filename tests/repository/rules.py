@@ -263,7 +263,10 @@ RULES: tuple[Rule, ...] = (
     Rule(
         "host-keys",
         "a host is known before it is trusted",
-        pattern(r"StrictHostKeyChecking\W+no\b|host_key_checking\W+(False|false|no)\b|AutoAddPolicy"),
+        pattern(
+            r"StrictHostKeyChecking\W+no\b|host_key_checking\W+(False|false|no)\b|AutoAddPolicy",
+            spare=r"^tests/inventories/unchecked\.cfg$",
+        ),
         sample('OPTIONS = ["-oStrictHostKeyChecking=no"]\n'),
     ),
     Rule(
