@@ -18,6 +18,7 @@ from playbooks.controller.configured import HostConfigRecord, HostConfigStatus, 
 from playbooks.controller.plays import Play, groups_by_host
 
 BUNDLE_VARIABLE = "repository_bundle"
+DISK_PLAY = "Disk"
 
 
 @dataclass(frozen=True)
@@ -164,6 +165,8 @@ def _list_changed_plays(
     # If no play uses the settings that have changed, all plays run, which is always safe.
     changed = [play for play in plays if not has_run_play(entry, play, variables)] or plays
     changed = changed if "settings" in parts else []
+    if any(play.name == DISK_PLAY for play in changed):  # a new volume is empty, and its services have been stopped
+        return plays
     # Any play may install packages, and the index on the host lists files that the new bundle may no longer have.
     needs_bundle = "bundle" in parts and bool(changed or BUNDLE_VARIABLE in variables or entry.host in options.to_patch)
     return [play for play in plays if play in changed or (needs_bundle and BUNDLE_VARIABLE in play.words)]

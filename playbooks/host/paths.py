@@ -8,6 +8,10 @@ COMMAND_FOLDER = Path("/usr/local/sbin")
 VERSIONS_FOLDER = Path("/usr/local/lib/govcloud-host")
 TLS = Path("/etc/govcloud/tls")
 METRICS_FOLDER = Path("/var/lib/prometheus/node-exporter")
+RUNS_WITH = Path("/var/lib/govcloud/runs-with")
+"""Has a file for each unit, which describes the inputs that the unit was last started with."""
+VOLUME_REPLACED = Path("/var/lib/govcloud/volume-replaced")
+"""Exists from the replacement of the data volume until a managed application has been installed again."""
 PATRONI_VENV = Path("/opt/govcloud/patroni")
 POSTGRESQL_VERSIONS = Path("/usr/lib/postgresql")
 PROGRAMS = min(POSTGRESQL_VERSIONS.glob("*/bin/postgres"), default=Path()).parent

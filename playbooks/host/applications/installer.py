@@ -47,6 +47,7 @@ from playbooks.host.applications.sql_files import SQL_TIMEOUT_S, run_sql_files
 from playbooks.host.applications.unit_files import build_agent_units, build_program_units, job_timer_name
 from playbooks.host.files import set_marker
 from playbooks.host.packages import list_missing_packages
+from playbooks.host.paths import VOLUME_REPLACED
 
 LIVE_KEYS = ("upstreams", "peers", "repositories", "certificate", "needs_timeout")
 """The application settings that take effect without a restart of the program."""
@@ -122,6 +123,7 @@ class Installer:
             run_tool("systemctl", "daemon-reload")
             flush_file_system(self._paths.root)
         self.record.save({"install_hook": hook_digest})
+        set_marker(self._paths.locate(str(VOLUME_REPLACED)), exists=False)
         self._require_units()
         self._migrate()
         if timers := [job_timer_name(job) for job in self.settings.program.jobs]:
@@ -133,6 +135,7 @@ class Installer:
     def _has_changed_inputs(self) -> bool:
         return (
             not all(has_content(self._paths.locate(file.path), file.content) for file in self._files)
+            or self._paths.locate(str(VOLUME_REPLACED)).exists()
             or bool(self._artifacts.list_outdated())
             or bool(list_missing_packages(self.settings.program.packages))
         )

@@ -11,12 +11,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from playbooks.host.files import flush_path, replace_file
-from playbooks.host.paths import METRICS_FOLDER
+from playbooks.host.paths import METRICS_FOLDER, RUNS_WITH, VOLUME_REPLACED
 from playbooks.host.setup.disk_copy import CopyFailed, copy_final, copy_live, remove_tree, report_progress
 
 DISKS = Path("/dev/disk/by-id")
@@ -75,14 +75,36 @@ def attach_volume(data: DataVolume) -> list[str]:
 def prepare_volume(data: DataVolume) -> list[str]:
     """Mount the volume as `attach_volume` does, for a caller that already holds this program's lock."""
     disk, changes = find_disk(data.volume), []
-    if not get_mount_unit(data).exists():
-        if has_files(data.path):
-            write_location_metric(data, on_root=True)
-            return []
-        if read_label(disk) != LABEL:
+    unit = get_mount_unit(data)
+    if not unit.exists() and has_files(data.path):
+        write_location_metric(data, on_root=True)
+        return []
+    if not unit.exists() or data.volume[:SERIAL_LENGTH] not in unit.read_text(encoding="utf-8"):
+        label = read_label(disk)
+        if unit.exists():
+            release_former_volume(data)
+        if label != LABEL:
             changes = make_file_system(disk, LABEL)
         enable_mount_unit(data, disk)
     return [*changes, *mount(data, disk), *grow_file_system(data)]
+
+
+def release_former_volume(data: DataVolume) -> None:
+    """Stop using a volume that was replaced, and have this deployment restart everything that may have used it.
+
+    Raises Refused if that volume is still attached and mounted, because it may then hold the only current data.
+    """
+    unit = get_mount_unit(data)
+    former = Path(unit.read_text(encoding="utf-8").partition("What=")[2].partition("\n")[0])
+    if former.exists() and find_mounted_device(data.path):
+        raise Refused(f"{former} is still mounted at {data.path}, in place of volume {data.volume}: unmount it first")
+    replace_file(VOLUME_REPLACED, f"{former}\n")
+    for record in RUNS_WITH.glob("*"):
+        replace_file(record, "")
+    with suppress(Refused):  # this stops the services, even if another process keeps the dead file system busy
+        run("systemctl", "stop", unit.name)
+    if find_mounted_device(data.path):
+        run("umount", "--lazy", str(data.path))
 
 
 WithServicesStopped = Callable[[Callable[[], None]], None]
@@ -205,7 +227,8 @@ def mount(data: DataVolume, disk: Path) -> list[str]:
     """Mount the volume's disk at the data directory. Raises Refused if something else is mounted there."""
     changes = []
     if not find_mounted_device(data.path):
-        if has_files(data.path):
+        # Files that were written to the bare mount point are no data, and must not displace those of an earlier move.
+        if has_files(data.path) and not data.former.exists():
             data.path.rename(data.former)
         data.path.mkdir(parents=True, exist_ok=True)
         flush_path(data.path.parent)

@@ -25,7 +25,7 @@ from playbooks.host.packages import (
     REPAIR_STEPS,
     list_missing_packages,
 )
-from playbooks.host.paths import PROGRAM_FOLDER
+from playbooks.host.paths import PROGRAM_FOLDER, RUNS_WITH
 from playbooks.host.setup.file_diff import build_content_diff
 from playbooks.host.setup.install import has_text, install_host_package
 from playbooks.host.setup.unit_inputs import describe_writes, hash_inputs, record_write, select_inputs
@@ -36,7 +36,6 @@ INSTALL_SECONDS = 900
 # Handlers are recorded here until they have run, so the next run completes them if this one is killed.
 PENDING = Path("/var/lib/govcloud/pending.json")
 REPEATED = PENDING.with_name("repeated.json")
-RUNS_WITH = Path("/var/lib/govcloud/runs-with")
 UNITS = Path("/etc/systemd/system")
 RELOAD = ["systemctl", "daemon-reload"]
 

@@ -56,6 +56,23 @@ def list_plays_by_service(after: Any, options: ConfigureOptions) -> dict[str, se
     return {after.registry.by_name[host].service: {p.file.stem for p in own} for host, own in chosen.plays.items()}
 
 
+def test_a_new_volume_selects_all_plays_of_its_host() -> None:
+    """The monitoring play uses no variable of the volume, but must create its folders there and start its services."""
+    loaded, plays = load_cloud_with("cases"), read_plays()
+    secrets = refresh_secrets(loaded.registry, None, datetime.now(UTC))
+    host = loaded.registry.of_service("watch")[0].name
+    entries = {}
+    for volume in ("old", "new"):
+        loaded.inventory = derive_inventory(loaded.registry, Path("/nowhere"), {host: volume})
+        chosen = select_hosts(loaded, secrets, plays, entries, ConfigureOptions())
+        entries = {
+            name: HostConfigRecord(name, name, one, HostConfigStatus.DONE, "") for name, one in chosen.digests.items()
+        }
+
+    assert chosen.changed == (host,)
+    assert {"Disk", "Monitoring"} <= {play.name for play in chosen.plays[host]}
+
+
 def test_new_application_changes_one_play_of_each_service_that_it_uses() -> None:
     """The other application, etcd and the proxies are not touched."""
     found = list_plays_by_service(load_cloud_with("cases", "maps"), ConfigureOptions())

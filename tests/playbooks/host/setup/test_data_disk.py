@@ -311,3 +311,42 @@ def test_mount_unit_is_flushed_with_its_link(tmp_path: Path, monkeypatch: pytest
 
     assert events[:2] == [f"fsync {tmp_path}/.data.mount.govcloud", f"fsync {tmp_path}"]
     assert events[-2:] == ["systemctl enable data.mount", f"sync --file-system {tmp_path}"]
+
+
+@pytest.mark.parametrize("is_mounted", [False, True])
+def test_a_replaced_volume_is_prepared_and_mounted(
+    at: DataVolume, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, is_mounted: bool
+) -> None:
+    """The former volume is released only once it is detached. Every service must then start again."""
+    monkeypatch.setattr(data_disk, "RUNS_WITH", records := tmp_path / "runs-with")
+    monkeypatch.setattr(data_disk, "VOLUME_REPLACED", marker := tmp_path / "replaced")
+    records.mkdir()
+    (records / "archiver").write_text("inputs")
+    attach_volume(at)
+    (at.path / "rows").write_text("old")
+    (file := tmp_path / "second").touch()
+    os.truncate(file, 320 << 20)
+    device, new, run = carry_out("losetup", "--find", "--show", file), DataVolume("2" * 36, at.path, ()), data_disk.run
+    (data_disk.DISKS / f"virtio-{'2' * 20}").symlink_to(device)
+
+    def mount_named_disk(*words: str) -> str:
+        if words[:2] != ("systemctl", "start"):
+            return run(*words)
+        return carry_out("mount", data_disk.get_mount_unit(at).read_text().split("What=")[1].split()[0], at.path)
+
+    monkeypatch.setattr(data_disk, "run", mount_named_disk)
+    try:
+        with pytest.raises(Refused, match="is still mounted"):
+            attach_volume(new)
+        assert (marker.exists(), (at.path / "rows").read_text()) == (False, "old")
+        data_disk.find_disk(at.volume).unlink()
+        if not is_mounted:
+            carry_out("umount", at.path)
+
+        assert f"mounted {at.path}" in attach_volume(new)
+
+        assert (data_disk.find_mounted_device(at.path), list(at.path.iterdir())) == (Path(device), [])
+        assert (marker.exists(), (records / "archiver").read_text()) == (True, "")
+        assert attach_volume(new) == []
+    finally:
+        carry_out("losetup", "--detach", device)
