@@ -56,8 +56,11 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
     environment = find_pending_environment(PATRONI_VENV) or PATRONI_VENV
     installed = next(environment.glob("lib/python*/site-packages/patroni-*.dist-info"), None)
     actual = HostSize(measure_memory_mb(), shutil.disk_usage(DATA.parents[1]).total >> 20, os.cpu_count() or 1)
+    has_data = (DATA / "PG_VERSION").exists()
+    statuses = [] if has_data else [fetch_json(f"https://{p}:{REST_PORT}/patroni", create_tls_context()) for p in peers]
     return {
-        "promoted": None if (DATA / "PG_VERSION").exists() else find_promoted_cluster(scope, peers),
+        "empty": not has_data and not is_cluster_running(scope, statuses),
+        "promoted": find_promoted_cluster(scope, statuses),
         "patroni": installed.stem.removeprefix("patroni-") if installed else "0",
         "debian": read_installed_versions(["patroni"]).get("patroni"),
         "archiver": ARCHIVE_TARGETS.exists(),
@@ -67,19 +70,17 @@ def inspect_host(scope: str, peers: list[str], declared: HostSize, max_connectio
     }
 
 
-def find_promoted_cluster(scope: str, peers: list[str]) -> str | None:
+def is_cluster_running(scope: str, statuses: list[dict[str, Any]]) -> bool:
+    return any(one.get("patroni", {}).get("scope") == scope and one.get("state") in RUNNING for one in statuses)
+
+
+def find_promoted_cluster(scope: str, statuses: list[dict[str, Any]]) -> str | None:
     """Return the name of another Patroni cluster that is primary while no node of the cluster `scope` runs.
 
     Returns None if there is no such cluster, in which case starting a new node is safe.
     """
-    primary_scope = None
-    for status in [fetch_json(f"https://{peer}:{REST_PORT}/patroni", create_tls_context()) for peer in peers]:
-        peer_scope = status.get("patroni", {}).get("scope")
-        if peer_scope == scope and status.get("state") in {"running", "streaming"}:
-            return None
-        if peer_scope and peer_scope != scope and get_role(status) == "primary":
-            primary_scope = str(peer_scope)
-    return primary_scope
+    primaries = (one.get("patroni", {}).get("scope") for one in statuses if get_role(one) == "primary")
+    return None if is_cluster_running(scope, statuses) else next((one for one in primaries if one != scope), None)
 
 
 def converge_node(node: PatroniNode, wanted: dict[str, Any], standbys: int, timeout: float) -> list[str]:

@@ -21,6 +21,7 @@
     folders:
       - {path: /etc/patroni}
       - {path: /opt/govcloud}
+      - {path: /var/lib/postgresql, owner: postgres, group: postgres}
       - {path: "{{ patroni_data_dir | dirname }}", owner: postgres, group: postgres, whole: true}
       - {path: /var/lib/postgresql/archive-queue, owner: postgres, group: postgres, mode: "0700", whole: true}
     files: "{{ patroni_first_files }}"
@@ -87,6 +88,22 @@
       would be a second primary. Restore the data first (docs/runbooks/recover.md)
     quiet: true
 
+- name: Look for backups before an empty cluster is created
+  ansible.builtin.command:
+    argv: "{{ ['sh', '-c', patroni_find_backups, 'sh', patroni_repository_mount] + item.1 | map('last') | list }}"
+  vars:
+    patroni_repository_mount: "{{ hostvars[item.0].disk_path | default('') }}"
+  delegate_to: "{{ item.0 }}"
+  loop: "{{ patroni_archives | groupby(0) | map('list') }}"
+  loop_control: {label: "{{ item.0 }}"}
+  register: patroni_searched
+  changed_when: false
+  failed_when: false
+  ignore_unreachable: true
+  check_mode: false
+  # A repository that has neither a server nor a volume yet cannot hold a backup.
+  when: patroni_is_empty and (hostvars[item.0].govcloud_server is defined or hostvars[item.0].disk_volume is defined)
+
 - name: Test the declared PostgreSQL parameters on a temporary server
   govcloud_run:
     argv: [runuser, -u, postgres, --, "{{ patroni_tools }}/patroni_trial.py", "{{ govcloud_service }}", "{{ patroni_trial_parameters | to_json }}"]
@@ -106,9 +123,37 @@
   govcloud_host:
     files: "{{ patroni_settings_files }}"
 
+# This comes after the settings, because `restore --rebuild` needs them.
+- name: Refuse to start an empty database in place of one that has backups
+  ansible.builtin.assert:
+    that: patroni_may_initialize or not patroni_is_empty
+    fail_msg: >-
+      {{ patroni_scope }} has no data, and no empty database was started, because
+      {{ 'it has backups on ' ~ patroni_with_backups | join(', ') ~ '. Run `govcloud restore --rebuild`, or `govcloud recover` if a
+      server with its data is left' if patroni_with_backups else patroni_unsearched | join(', ') ~ ' cannot be searched for backups.
+      Start or deploy that host and deploy again; if the database has backups, run `govcloud restore --rebuild`' }}
+    quiet: true
+  register: patroni_startable
+
+- name: Leave an empty standby cluster stopped while it has nothing to copy
+  ansible.builtin.assert:
+    that: patroni_refused_hosts | length == 0
+    fail_msg: "{{ patroni_name }} has no data, and was not started, because {{ patroni_refused_hosts | join(', ') }} has none either"
+    quiet: true
+  vars:
+    patroni_refused_hosts: >-
+      {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('govcloud_service', 'equalto', govcloud_service)
+      | selectattr('patroni_startable.failed', 'defined') | selectattr('patroni_startable.failed') | map(attribute='inventory_hostname') | list }}
+  when: patroni_standby_of | length > 0 and patroni_look.empty | default(false)
+
 - name: Start the clusters of the active sites
   ansible.builtin.include_tasks: settle.yml
   when: not patroni_standby_of
+
+- name: Keep Patroni from ever creating this cluster again
+  govcloud_host:
+    files: [{path: /etc/patroni/initdb, content: "refused\n"}]
+  when: patroni_may_initialize
 
 - name: Start the standby clusters
   ansible.builtin.include_tasks: settle.yml

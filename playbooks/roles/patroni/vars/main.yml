@@ -5,6 +5,25 @@ patroni_rest_port: 8008
 patroni_postgresql_port: 5432
 patroni_pooler_port: 6432
 patroni_look: "{{ patroni_found.stdout | from_json }}"
+# No node of this cluster is known to have data, so Patroni would create a new database if etcd is empty too.
+patroni_is_empty: >-
+  {{ not patroni_standby_of and patroni_look.empty | default(false) and ansible_play_hosts_all | map('extract', hostvars)
+  | selectattr('patroni_scope', 'equalto', patroni_scope) | selectattr('patroni_found.stdout', 'defined')
+  | selectattr('patroni_found.stdout', 'search', '"empty": false') | list | length == 0 }}
+# Runs on a repository host, with its volume's mount point and the stanzas. It prints nothing if it cannot tell.
+patroni_find_backups: |
+  home=/var/lib/pgbackrest/sealed
+  [ -d "$home" ] || [ -z "$1" ] || mountpoint -q "$1" || exit
+  shift
+  for stanza; do
+    for full in "$home/backup/$stanza"/*F/backup.manifest; do [ -e "$full" ] && echo found && exit; done
+  done
+  echo none
+patroni_searches: "{{ patroni_searched.results | reject('skipped') }}"
+patroni_answers: "{{ dict(patroni_searches | map(attribute='item.0') | zip(patroni_searches | map(attribute='stdout', default=''))) | dict2items }}"
+patroni_with_backups: "{{ patroni_answers | selectattr('value', 'equalto', 'found') | map(attribute='key') }}"
+patroni_unsearched: "{{ patroni_answers | rejectattr('value', 'in', ['found', 'none']) | map(attribute='key') }}"
+patroni_may_initialize: "{{ patroni_is_empty and not patroni_with_backups and not patroni_unsearched }}"
 # Includes hosts on which a task has failed: they must be running before another node stops. Only `govcloud deploy
 # --limit` can exempt a host from that.
 patroni_awaited_hosts: "{{ groups.runs_patroni if govcloud_is_plain_run | default(false) else ansible_play_hosts_all }}"
@@ -131,6 +150,7 @@ patroni_boot_asks:
   store: "{{ patroni_etcd }}"
   others: "{{ patroni_others }}"
 patroni_settings_files:
+  - {path: /etc/patroni/initdb, content: "{{ 'allowed' if patroni_may_initialize else 'refused' }}\n"}
   - {path: /etc/systemd/system/govcloud-catchup.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.service', rstrip=false) }}"}
   - {path: /etc/systemd/system/govcloud-catchup.timer, content: "{{ lookup('ansible.builtin.file', 'govcloud-catchup.timer', rstrip=false) }}"}
   - path: /etc/patroni/patroni.yml
