@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from pathlib import Path
 
@@ -12,7 +13,9 @@ sys.path[:] = [str(ROOT), *(entry for entry in sys.path if Path(entry or ".").re
 import pulumi  # noqa: E402 - the path must be set first
 
 from govcloud.errors import GovcloudError  # noqa: E402 - as above
+from govcloud.home import get_state_directory  # noqa: E402 - as above
 from stacks.program import build  # noqa: E402 - as above
+from stacks.reader_role import list_withheld_sites  # noqa: E402 - as above
 from topology.addressing.ledger import load_address_plan  # noqa: E402 - as above
 from topology.load import load_cloud  # noqa: E402 - as above
 
@@ -24,7 +27,10 @@ def main() -> None:
     try:
         cloud = load_cloud(topology)
         folder = topology if topology.is_dir() else topology.parent
-        build(cloud, load_address_plan(cloud, topology), config.require("site"), config.require("shard"), folder)
+        withheld = list_withheld_sites(cloud, get_state_directory(cloud.name, os.environ))
+        build(
+            cloud, load_address_plan(cloud, topology), config.require("site"), config.require("shard"), folder, withheld
+        )
     except GovcloudError as error:
         raise pulumi.RunError(error.say("en")) from error
 

@@ -20,7 +20,11 @@ class DutyRole:
 
 
 DUTY_ROLES = (
-    DutyRole("supervise", "reader", "the supervising office can see every department (see preflight check P12)"),
+    DutyRole(
+        "supervise",
+        "reader",
+        "the supervising office can see every department (once the preflight check P12 has passed)",
+    ),
     DutyRole("operate", "manager", "the provider operates the departments' servers: it stops, starts and resizes them"),
     DutyRole("use", "member", "the department's staff use the resources allocated to it"),
 )

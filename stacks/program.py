@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from importlib import import_module
 from pathlib import Path
 
@@ -30,7 +30,9 @@ def import_resources() -> None:
         getattr(import_module(f"pulumi_openstack.{part}"), "anything", None)
 
 
-def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_dir: Path) -> None:
+def build(
+    cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_dir: Path, withheld: Collection[str] = ()
+) -> None:
     """Declare the resources of one stack at `site`: the shared ones if `shard` is `foundation`, else a department's.
 
     Raises InputInvalid if the topology has no such stack.
@@ -38,7 +40,7 @@ def build(cloud: Cloud, addresses: AddressPlan, site: str, shard: str, topology_
     contents = image_hashes(cloud, topology_dir) if shard == names.FOUNDATION else {}
     if contents:
         require_images(cloud, contents, topology_dir)
-    build_shard(read_shard_inputs(cloud, addresses, site, shard, contents), topology_dir)
+    build_shard(read_shard_inputs(cloud, addresses, site, shard, contents, withheld), topology_dir)
 
 
 def build_shard(inputs: ShardInputs, topology_dir: Path, site_access: SiteAccess | None = None) -> None:
@@ -56,7 +58,12 @@ def build_shard(inputs: ShardInputs, topology_dir: Path, site_access: SiteAccess
 
 
 def read_shard_inputs(
-    cloud: Cloud, addresses: AddressPlan, site: str, shard: str, contents: Mapping[str, str]
+    cloud: Cloud,
+    addresses: AddressPlan,
+    site: str,
+    shard: str,
+    contents: Mapping[str, str],
+    withheld: Collection[str] = (),
 ) -> ShardInputs:
     """Return the program inputs of the stack named by `site` and `shard`. Raises InputInvalid if there is none."""
     if site in cloud.sites and shard == names.FOUNDATION:
@@ -69,4 +76,4 @@ def read_shard_inputs(
             where=names.stack_name(cloud.name, site, shard),
             fix=Text("specify a site and a department that is placed there", "请指定数据中心及位于该中心的部门"),
         )
-    return department_inputs(cloud, addresses, site, department)
+    return department_inputs(cloud, addresses, site, department, withheld)

@@ -70,10 +70,13 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
     )
 
 
-def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, department: str) -> DepartmentInputs:
+def department_inputs(
+    cloud: Cloud, addresses: AddressPlan, site: str, department: str, withheld: Container[str] = ()
+) -> DepartmentInputs:
     """Return the inputs of one department's stack at one site.
 
     Other departments affect these inputs only through the ingress rules that let them reach this department's servers.
+    At the sites in `withheld`, the supervisors get no role.
 
     Raises InputInvalid if two servers would have the same name, a service has no free address, or a server needs a
     floating IP and there is no edge zone.
@@ -96,7 +99,7 @@ def department_inputs(cloud: Cloud, addresses: AddressPlan, site: str, departmen
         foundation=names.stack_name(cloud.name, site, names.FOUNDATION),
         department=department,
         quota=_build_quota(owner, sum(len(servers.servers) for servers in sets if servers.entered)),
-        access=_list_role_assignments(cloud, at),
+        access=_list_role_assignments(cloud, at, is_supervised=site not in withheld),
         own_access=RoleAssignmentInput(f"{department}-use", duties.role_for_duty("use", at)),
         builder_role=duties.site_role_name(at, duties.BUILDER_ROLE),
         edge_zone=edge,
@@ -146,8 +149,8 @@ def _build_quota(department: Department, operator_ips: int) -> QuotaInput:
     )
 
 
-def _list_role_assignments(cloud: Cloud, site: Site) -> tuple[RoleAssignmentInput, ...]:
-    held: tuple[DutyName, ...] = ("supervise", "operate")
+def _list_role_assignments(cloud: Cloud, site: Site, *, is_supervised: bool) -> tuple[RoleAssignmentInput, ...]:
+    held: tuple[DutyName, ...] = ("supervise", "operate") if is_supervised else ("operate",)
     return tuple(
         RoleAssignmentInput(group, duties.role_for_duty(duty, site))
         for duty in held

@@ -55,30 +55,42 @@ class Shard:
 
 
 def plan_shards(
-    cloud: Cloud, addresses: AddressPlan, contents: Mapping[str, str], departments: Collection[str] = ()
+    cloud: Cloud,
+    addresses: AddressPlan,
+    contents: Mapping[str, str],
+    departments: Collection[str] = (),
+    withheld: Collection[str] = (),
 ) -> tuple[Shard, ...]:
     """Return the definitions of all stacks, each site's shared foundation stack first.
 
     Raises InputInvalid if a stack would have too many resources.
 
     `contents` maps each image name to the SHA-256 of its file. With `departments`, the other departments are left out.
+    At the sites in `withheld`, the supervisors get no role.
     """
     selected = sorted(departments or cloud.departments)
-    shards = tuple(shard for site in cloud.sites for shard in _site_shards(cloud, addresses, site, contents, selected))
+    shards = tuple(
+        shard for site in cloud.sites for shard in _site_shards(cloud, addresses, site, contents, selected, withheld)
+    )
     for shard in shards:
         _refuse_oversize(shard)
     return shards
 
 
 def _site_shards(
-    cloud: Cloud, addresses: AddressPlan, site: str, contents: Mapping[str, str], departments: list[str]
+    cloud: Cloud,
+    addresses: AddressPlan,
+    site: str,
+    contents: Mapping[str, str],
+    departments: list[str],
+    withheld: Collection[str],
 ) -> Iterator[Shard]:
     base = names.stack_name(cloud.name, site, names.FOUNDATION)
     yield Shard(base, site, "foundation", None, (), foundation_inputs(cloud, addresses, site, contents))
     for department in departments:
         if site in cloud.sites_of(department):
             stack = names.stack_name(cloud.name, site, names.department_shard(department))
-            typed = department_inputs(cloud, addresses, site, department)
+            typed = department_inputs(cloud, addresses, site, department, withheld)
             yield Shard(stack, site, "department", department, (base,), typed)
 
 

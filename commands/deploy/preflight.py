@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -29,7 +30,28 @@ def run_preflight(console: Console, path: Path, sites: tuple[str, ...], *, trial
         console.say(detail.text())
     for text in (*report.list_waivers(), *report.list_notes()):
         console.say(text)
+    if trial:
+        record_reader_results(console, path, report)
     return code
+
+
+def record_reader_results(console: Console, path: Path, report: PreflightReport) -> None:
+    """Save where the supervisors' role is read-only, so that the next deployment grants or revokes it."""
+    from govcloud.home import get_state_directory
+    from stacks.reader_role import READER_CHECK_ID, record_reader_trials
+    from stacks.rollout.locking import lock_cloud
+    from topology.load import load_cloud
+
+    has_passed = {
+        site: result.verdict == "pass"
+        for site, results in report.sites.items()
+        for result in results
+        if result.check.id == READER_CHECK_ID and result.verdict in {"pass", "fail"}
+    }
+    cloud = load_cloud(path)
+    if has_passed and cloud.duties.supervise:
+        with lock_cloud(home := get_state_directory(cloud.name, os.environ), "govcloud preflight", console.note):
+            record_reader_trials(cloud, home, has_passed)
 
 
 def preflight_tables(report: PreflightReport) -> Iterator[Table]:

@@ -16,6 +16,7 @@ from govcloud.errors import GateRefused, InputInvalid, Interrupted
 from govcloud.text import Text
 from stacks.engine.events import Op
 from stacks.image_files import image_hashes
+from stacks.reader_role import describe_withheld_role, list_withheld_sites
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
 from stacks.rollout.build_lock import lock_for_build
@@ -32,7 +33,7 @@ from stacks.rollout.run import JobResult, JobVerdict, StackAction, StackJob, run
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace, open_workspace
-from stacks.store.sharing import PushState
+from stacks.store.sharing import PushState, try_pull_state
 from stacks.store.site_lease import SiteLease
 from topology.addressing import ledger
 from topology.language.read_once import freeze_inputs, have_inputs_changed
@@ -54,7 +55,7 @@ def preview(
     source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
 ) -> PlanReport:
     """Return the plan of the changes that `deploy` would make, without changing anything at any site."""
-    workspace = open_workspace(source, os.environ, options.sites, options.departments)
+    workspace = _read_all_inputs(source, options, terminal)
     with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as (stop, _):
         _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
@@ -93,7 +94,7 @@ def deploy(
             after planning. Nothing was changed.
     """
     started_at = time.monotonic()
-    workspace = _read_all_inputs(source, options)
+    workspace = _read_all_inputs(source, options, terminal)
     with lock_for_build(workspace, options, terminal.note) as (stop, push_state, site_lease):
         plan, backends = _plan_or_refuse(workspace, options, terminal, make, stop)
         gate(workspace)
@@ -129,9 +130,16 @@ def deploy(
         return replace(report, waiting=rolling.waiting, seconds=board.seconds)
 
 
-def _read_all_inputs(source: Path, options: RunOptions) -> Workspace:
+def _read_all_inputs(source: Path, options: RunOptions, terminal: Terminal) -> Workspace:
     """Read the topology and the files that it names, which `freeze_inputs` then keeps for the whole deployment."""
-    workspace = open_workspace(source, os.environ, options.sites, options.departments)
+    reopen = partial(open_workspace, source, os.environ, options.sites, options.departments)
+    workspace = reopen()
+    if workspace.cloud.duties.supervise:
+        before = list_withheld_sites(workspace.cloud, workspace.home)
+        try_pull_state(workspace.home, terminal.note)  # another machine may have tested the supervisors' role
+        if withheld := list_withheld_sites(workspace.cloud, workspace.home):
+            terminal.note(describe_withheld_role(withheld))
+        workspace = workspace if withheld == before else reopen()
     with suppress(InputInvalid):  # saving the files reports this
         collect_topology_files(workspace)
     return workspace

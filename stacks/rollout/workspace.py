@@ -14,6 +14,7 @@ from stacks.access import read_generations
 from stacks.image_files import image_hashes
 from stacks.names import parse_department
 from stacks.program_version import PROGRAM_VERSION
+from stacks.reader_role import list_withheld_sites
 from stacks.rollout.pool_addresses import keep_pool_addresses, read_pool_addresses
 from stacks.rollout.records import BuildRecord, BuildRecordStore
 from stacks.shards import Shard, plan_shards
@@ -96,7 +97,8 @@ def open_workspace(
     planned, recorded = load_address_plan(cloud, source), read_ledger(ledger_path(source)).servers
     addresses = keep_pool_addresses(cloud, planned, recorded, lambda stack: read_pool_addresses(home, stack))
     images = image_hashes(cloud, topology_folder(source))
-    shards = tuple(shard for shard in plan_shards(cloud, addresses, images, owners) if shard.site in selected)
+    withheld = list_withheld_sites(cloud, home)
+    shards = tuple(shard for shard in plan_shards(cloud, addresses, images, owners, withheld) if shard.site in selected)
     return Workspace(cloud, source, reading.digest, images, addresses, shards, selected, home, departments=owners)
 
 

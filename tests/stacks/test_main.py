@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import runpy
 import sys
 from pathlib import Path
@@ -11,8 +12,11 @@ import pulumi
 import pytest
 import yaml
 
+from govcloud.home import get_state_directory
+from stacks.reader_role import record_reader_trials
 from tests.stacks import small
 from tests.stacks.recorder import Recording, record, run_recorded
+from topology.load import load_cloud
 
 ROOT = Path(__file__).parent.parent.parent
 CLOUDS = {"clouds": {"east": {"auth": {"auth_url": "https://east.test/v3"}, "region_name": "r1"}}}
@@ -29,6 +33,7 @@ def topology(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     clouds = tmp_path / "clouds.yaml"
     clouds.write_text(yaml.safe_dump(CLOUDS), encoding="utf-8")
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(clouds))
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", sys.path[:])
     return path
@@ -47,9 +52,11 @@ def _run_folder() -> None:
 
 @pytest.mark.slow
 def test_main_builds_the_configured_shard(topology: Path) -> None:
-    """The CLI builds the planned resources, with the site's Keystone from clouds.yaml."""
+    """The CLI builds the planned resources, with the site's Keystone from clouds.yaml. Supervisors need P12 first."""
     shards = {shard.stack: shard for shard in small.shards()}
     wanted = record(shards["smallcity.east.data"].typed, shards["smallcity.east.foundation"].typed)
+    assert not any("supervise" in entry.name for entry in up(topology, "east", "data").entries)
+    record_reader_trials(load_cloud(topology), get_state_directory("smallcity", os.environ), {"east": True})
     built = up(topology, "east", "data")
     (own,) = [e for e in built.entries if e.type == "pulumi:providers:openstack" and e.name == "data"]
 
