@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.recover.loss import bind_loss
-from commands.recover.output import UNFINISHED_RESTORE
+from commands.recover.output import UNFINISHED
 from topology.planning.cluster_state import Tristate, tristate_all
 from topology.planning.recovery import apply_client_probes
 from topology.planning.steps import PlanKind, StepAction
@@ -87,17 +87,19 @@ def inspect_cloud(inspector: CloudInspector, path: Path, options: RecoverOptions
     }
     signed = _list_signed(options.drill_options)
     assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(inspector), signed)
-    warnings = (*list_warnings(state), *_list_restore_warnings(inspector, path))
+    warnings = (*list_warnings(state), *_list_unfinished(inspector, path))
     return CloudDiagnosis(state, assessment, findings, warnings, find_rejoin_plan(state))
 
 
-def _list_restore_warnings(inspector: CloudInspector, path: Path) -> list[RepairFinding]:
+def _list_unfinished(inspector: CloudInspector, path: Path) -> list[RepairFinding]:
     from dr_drills.repair.state import FailedComponent, RepairFinding
-    from health.status.unfinished_restores import list_unfinished_restores
+    from health.status.unfinished import list_unfinished_operations
 
-    warn = partial(RepairFinding, UNFINISHED_RESTORE, FailedComponent.SERVICE, needs_operator=True)
-    unfinished = list_unfinished_restores(inspector.opened.state_directory, path)
-    return [warn(one.subject, one.message, command=one.command) for one in unfinished]
+    warn, cloud = partial(RepairFinding, component=FailedComponent.SERVICE, needs_operator=True), inspector.opened
+    unfinished = list_unfinished_operations(cloud.state_directory, path, [host.name for host in cloud.fleet.hosts])
+    return [
+        warn(one.kind + UNFINISHED, where=one.subject, cause=one.message, command=one.command) for one in unfinished
+    ]
 
 
 def get_plans_folder(inspector: CloudInspector) -> Path:

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
     from topology.planning.recovery import ServiceDiagnosis
 
-UNFINISHED_RESTORE = "restore-unfinished"
+UNFINISHED = "-unfinished"
+"""The end of the ID of a warning about an unfinished operation, such as `rotation-unfinished`."""
 MAX_LISTED_APPLICATIONS = 5
 """Maximum number of working applications that `recover` lists by name; above it, only their count is printed."""
 COMPONENTS = {"host": "主机", "service": "服务", "link": "线路", "site": "中心", "certificate": "证书", "disk": "磁盘"}
@@ -84,7 +85,7 @@ def describe_warnings(warnings: Sequence[RepairFinding]) -> Iterator[Text]:
     for cause in dict.fromkeys(one.cause for one in warnings):
         names = abbreviate_names(dict.fromkeys(one.where for one in warnings if one.cause == cause))
         yield Text(f"warning: {names.en}: {cause.en}", f"警告：{names.zh}：{cause.zh}")
-        for command in (one.command for one in warnings if (one.id, one.cause) == (UNFINISHED_RESTORE, cause)):
+        for command in (one.command for one in warnings if one.cause == cause and one.id.endswith(UNFINISHED)):
             yield Text(f"    {command}", f"    {command}")
 
 

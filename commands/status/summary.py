@@ -28,7 +28,13 @@ APPLICATION_LABELS = {
     "not-probed": Text("not probed", "未探测"),
 }
 """The keys of both tables are in the order in which their rows are shown."""
-_UNFINISHED = Text("A RESTORE IS UNFINISHED", "有未完成的恢复")
+_UNFINISHED = {
+    "plan": Text("A PLAN IS UNFINISHED", "有未完成的方案"),
+    "drill": Text("A DRILL IS UNFINISHED", "有未完成的演练"),
+    "restore": Text("A RESTORE IS UNFINISHED", "有未完成的恢复"),
+    "rotation": Text("A ROTATION IS UNFINISHED", "有未完成的密钥轮换"),
+    "deployment": Text("A DEPLOYMENT IS UNFINISHED", "有未完成的部署"),
+}
 
 
 class StatusProblem(NamedTuple):
@@ -93,7 +99,7 @@ def _describe_healthy_cloud(status: CloudStatus, warnings: tuple[StatusProblem, 
     return join_texts(
         NOTHING if warnings else Text("all checks pass", "所有检查均通过"),
         _describe_saved_writes(warnings),
-        _UNFINISHED if status.unfinished else NOTHING,
+        *dict.fromkeys(_UNFINISHED[one.kind] for one in status.unfinished),
         Text(f"{count} warning{'s' * (count > 1)}", f"{count} 个警告") if count else NOTHING,
         share if total else NOTHING,
     )
@@ -117,7 +123,7 @@ def _describe_failure(status: CloudStatus, lost: tuple[str, ...], problems: tupl
         Text(f"{down} application{'s' * (down > 1)} down", f"{down} 个应用中断") if down else NOTHING,
         Text(f"{count} problem{'s' * (count > 1)}", f"{count} 个问题"),
         _describe_saved_writes(problems),
-        _UNFINISHED if status.unfinished else NOTHING,
+        *dict.fromkeys(_UNFINISHED[one.kind] for one in status.unfinished),
     )
 
 
@@ -128,7 +134,9 @@ def _list_problems(status: CloudStatus) -> Iterator[StatusProblem]:
     for verdict, subject, error in errors:
         if error:
             yield StatusProblem(verdict, subject, join_texts(error.what, error.fix))
-    yield from (StatusProblem("warning", one.subject, one.message) for one in status.unfinished)
+    for one in status.unfinished:
+        finish = Text(f"to finish it: {one.command}", f"完成命令：{one.command}")
+        yield StatusProblem("warning", one.subject, join_texts(one.message, finish if one.command else NOTHING))
     if status.services:
         yield from _group_findings(status.services)
 

@@ -16,6 +16,7 @@ from health.probes.credentials import ProbeCredentials
 from health.readings import Readings
 from health.status.applications import ApplicationStatusView
 from health.status.report import EvaluatedApplication, HealthReport, evaluate_health, probe_cloud
+from health.status.unfinished import UnfinishedOperation, list_unfinished_operations
 from health.status.unfinished_restores import UnfinishedRestore, list_unfinished_restores
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
@@ -48,7 +49,8 @@ class CloudStatus:
     trouble: GovcloudError | None = None
     applications: tuple[EvaluatedApplication, ...] = ()
     has_services: bool = True
-    unfinished: tuple[UnfinishedRestore, ...] = ()
+    unfinished: tuple[UnfinishedOperation, ...] = ()
+    restores: tuple[UnfinishedRestore, ...] = ()
 
     @property
     def exit_code(self) -> int:
@@ -75,7 +77,8 @@ class CloudStatus:
             "remarks": services["remarks"] if services else [],
             "warnings": services["warnings"] if services else [],
             "applications": {one.view.name: one.document() for one in self.applications},
-            "unfinished_restores": [one.document() for one in self.unfinished],
+            "unfinished": [one.document() for one in self.unfinished],
+            "unfinished_restores": [one.document() for one in self.restores],
         }
 
 
@@ -103,8 +106,10 @@ class StatusTarget:
             unprobed = tuple(EvaluatedApplication(ApplicationStatusView(one)) for one in self.protection)
             return CloudStatus(sites, None, applications=unprobed, has_services=bool(cloud.services))
         health = evaluate_health(self.fleet, readings, link_names(cloud), self.protection)
-        unfinished = list_unfinished_restores(self.workspace.home, self.workspace.source)
-        return CloudStatus(sites, health, self.trouble, health.applications, unfinished=unfinished)
+        home, source = self.workspace.home, self.workspace.source
+        unfinished = list_unfinished_operations(home, source, [host.name for host in self.fleet.hosts])
+        restores = list_unfinished_restores(home, source)
+        return CloudStatus(sites, health, self.trouble, health.applications, unfinished=unfinished, restores=restores)
 
 
 def load_status_target(workspace: Workspace) -> StatusTarget:
