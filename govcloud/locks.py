@@ -5,16 +5,17 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import signal
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from pathlib import Path
 
 from govcloud.errors import GateRefused
 from govcloud.files import add_path_to_errors
-from govcloud.polling import poll
+from govcloud.polling import poll, wait_until
 from govcloud.text import Text
 
 BACKEND_READ_COMMAND = "a look at the shared store"
@@ -23,6 +24,8 @@ BACKEND_READ_COMMAND = "a look at the shared store"
 Other commands wait for a lock with this holder instead of failing.
 """
 BACKEND_READ_WAIT_S = 10.0
+STOP_GRACE_S = 10.0
+"""How long a command whose lock is taken over gets to stop by itself. Every command can be resumed after a kill."""
 
 
 @dataclass(frozen=True)
@@ -55,6 +58,28 @@ def hold_cloud_lock(path: Path, command: str) -> Iterator[None]:
         os.ftruncate(descriptor, 0)
     finally:
         os.close(descriptor)
+
+
+def stop_lock_holder(path: Path, holder: FileLockHolder) -> None:
+    """Terminate the process on this machine that holds a lock, kill it if it lingers, and wait until it has let go."""
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        if is_holding(path, holder):
+            with suppress(ProcessLookupError):
+                os.kill(holder.pid, number)
+            wait_until(lambda: not is_holding(path, holder), STOP_GRACE_S, 0.05)
+
+
+def is_holding(path: Path, holder: FileLockHolder) -> bool:
+    """Return whether a recorded holder still has the lock file open. Its pid alone may have been reused."""
+
+    def is_lock(descriptor: Path) -> bool:
+        with suppress(OSError):
+            return descriptor.samefile(path)
+        return False
+
+    with suppress(OSError):
+        return holder.host == socket.gethostname() and any(map(is_lock, Path(f"/proc/{holder.pid}/fd").iterdir()))
+    return False
 
 
 def try_lock(descriptor: int, *, shared: bool = False) -> bool:

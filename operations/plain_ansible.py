@@ -14,7 +14,7 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock, require_no_open_run
+from dr_drills.drills.runs import get_drills_directory, require_no_open_run
 from dr_drills.evidence.journal.etcd_client import build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
@@ -92,17 +92,14 @@ class PlaybookRun:
 
 @contextmanager
 def prepare_playbook_run(path: Path, request: PlaybookRequest, note: Note) -> Iterator[PlaybookRun]:
-    """Hold the locks of deployments and of drills during the block. A refused run and a check run store no secrets.
+    """Hold the cloud's lock during the block. A refused run and a check run store no secrets.
 
     Raises:
         TopologyInvalid, InputInvalid: the topology or the passphrase is wrong, or the bundle is missing.
         GateRefused: another command is running, a recovery is incomplete, or the change needs `govcloud deploy`.
     """
     home = get_state_directory(cloud_of(read(path, with_programs=True)).name, os.environ)
-    with (
-        lock_cloud(home, COMMAND, note, needed=not request.is_check) as (stop, push_state),
-        hold_local_drill_lock(get_drills_directory(home), COMMAND),
-    ):
+    with lock_cloud(home, COMMAND, note, needed=not request.is_check) as (stop, push_state):
         cloud = DeployedCloud(path, note)
         loaded, entries = cloud.inventory, cloud.configured.read()
         vault = open_vault(loaded, os.environ, note)

@@ -16,6 +16,7 @@ from govcloud.text import Text
 if TYPE_CHECKING:
     from dr_drills.drills.active_run import ActiveRun
     from dr_drills.drills.planning import DrillOptions, PlannedDrill
+    from topology.planning.steps import PlanKind
 
 
 @dataclass(frozen=True)
@@ -42,9 +43,12 @@ class RecoverResult:
     warnings: list[Mapping[str, Any]] = field(default_factory=list)
     repairs: list[Mapping[str, Any]] = field(default_factory=list)
     clients: Mapping[str, Any] = field(default_factory=dict)
+    plan_kinds: set[PlanKind] = field(default_factory=set)
+    """The plans that the command has started or resumed. The document has them in `runs`."""
 
     def emit(self, console: Console, code: int) -> int:
-        console.print_document({"ok": not code, "exit_code": code, **vars(self)})
+        fields = {name: value for name, value in vars(self).items() if name != "plan_kinds"}
+        console.print_document({"ok": not code, "exit_code": code, **fields})
         return code
 
 
@@ -73,6 +77,7 @@ def require_confirmation(console: Console, question: Text) -> None:
 def execute_run(console: Console, run: AbstractContextManager[ActiveRun], result: RecoverResult) -> int:
     """Execute a recovery or switchover plan, add its summary to `result`, and return its verdict's exit code."""
     with run as open_run, create_progress_printer(console, open_run) as timeline:
+        result.plan_kinds |= {request.kind for request in open_run.resolved.courses}
         ended = open_run.execute(timeline.print_event, console.note)
     result.runs.append(report_run(console, ended))
     failure = VERDICT_ERRORS[ended.verdict]

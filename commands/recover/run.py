@@ -22,6 +22,7 @@ from commands.recover.execution import (
     require_confirmation,
     say_lines,
 )
+from commands.recover.takeover import LockTakeover
 from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, WrongUsage
 from govcloud.text import Text
@@ -44,7 +45,9 @@ SIGNING_ERRORS = frozenset(
 """The refusals after which the present plan must be signed."""
 SEE_ABOVE = Text(f'see "{TO_TYPE.en}" above', f"见上方“{TO_TYPE.zh}”")
 TO_RUN = Text("to do this, run:", "如需执行上述操作：")
-TO_REJOIN = Text("when the other sites are to rejoin, run:", "需要让其他中心重新加入时，请执行：")
+TO_REJOIN = Text(
+    "when the other sites are to rejoin or take the primary back, run:", "需要让其他中心重新加入或接回主库时，请执行："
+)
 RUN_REPAIRS = Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)")
 RUN_ALL = Text("Run these repairs, and then the plan? (yes/no)", "执行这些修复，随后执行该方案？(yes/no)")
 
@@ -65,7 +68,7 @@ def recover(console: Console, path: Path, options: RecoverOptions) -> int:
         require_known_site(inspector.opened.cloud, options.to, f"--to {options.to}")
     command = RecoverCommand(console, path, options, inspector)
     if command.stop_drills() and not options.plan_only:
-        command.resume_interrupted()
+        command.resume_unless_locked()
     return command.result.emit(console, command.run())
 
 
@@ -86,6 +89,7 @@ class RecoverCommand:
         self._plans: list[PlannedDrill] = []
         self._plan_code = 0
         self._shown: list[Text] = []
+        self._takeover = LockTakeover(console, inspector, options)
         self.result = RecoverResult()
 
     def stop_drills(self) -> bool:
@@ -118,23 +122,31 @@ class RecoverCommand:
         print_event = DrillProgressPrinter(self._console, lambda: None).print_event
         return close_interrupted_drills(self._inspector.opened, find_lab, print_event, self._console.note)
 
-    def resume_interrupted(self) -> None:
+    def resume_unless_locked(self) -> None:
+        """Resume what was interrupted. While another command runs, the diagnosis decides whether to stop it."""
+        from dr_drills.drills.handover import LOCK_ERROR_CODES
+
+        try:
+            self._resume_interrupted()
+        except GateRefused as error:
+            if error.code not in LOCK_ERROR_CODES:
+                raise
+
+    def _resume_interrupted(self) -> None:
         """Resume a recovery plan whose govcloud process died, and close interrupted drills and repairs."""
         from dr_drills.drills.drill import resume_run
+        from dr_drills.drills.handover import close_stranded_move
         from dr_drills.drills.recovery import find_interrupted_recovery
         from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs
 
         console, connection = self._console, self._inspector.opened
         self._close_interrupted_drills()
-        if run_name := find_interrupted_recovery(connection):
-            console.note(Text(f"resuming {run_name}, which was interrupted", f"继续执行尚未结束的 {run_name}"))
-            execute_run(
-                console,
-                resume_run(
-                    self._path, run_name, self._options.drill_options, find_lab, console.note, for_recovery=True
-                ),
-                self.result,
-            )
+        print_event = DrillProgressPrinter(console, lambda: None).print_event
+        name = find_interrupted_recovery(connection)
+        if name and not close_stranded_move(connection, name, find_lab, print_event, console.note):
+            console.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
+            run = resume_run(self._path, name, self._options.drill_options, find_lab, console.note, for_recovery=True)
+            execute_run(console, run, self.result)
         if list_interrupted_repairs(connection.state_directory):
             with lock_for_repairs(connection.state_directory, console.note):
                 for folder in list_interrupted_repairs(connection.state_directory):
@@ -156,7 +168,7 @@ class RecoverCommand:
             )
             self._show_commands(diagnosis, self._prepare_next_commands(diagnosis))
             return 0 if diagnosis.is_healthy else AnswerNo.exit_code
-        while not diagnosis.is_healthy and self._run_next_action(diagnosis):
+        while not diagnosis.is_healthy and self._act_or_take_over(diagnosis):
             diagnosis = self._diagnose()
         self._show(diagnosis)
         if diagnosis.is_healthy:
@@ -169,6 +181,19 @@ class RecoverCommand:
             more += [TO_REJOIN, format_command("govcloud", "recover", self._path)]
         self._show_commands(diagnosis, more)
         return (self._plan_code if diagnosis.assessment.planned else 0) or AnswerNo.exit_code
+
+    def _act_or_take_over(self, diagnosis: CloudDiagnosis) -> bool:
+        """Take the next action or, if another command holds the cloud's lock, stop that command first."""
+        from dr_drills.drills.handover import LOCK_ERROR_CODES
+
+        try:
+            return self._run_next_action(diagnosis)
+        except GateRefused as error:
+            if error.code not in LOCK_ERROR_CODES:
+                raise
+            self._takeover.resolve(error, diagnosis)
+        self.resume_unless_locked()
+        return True
 
     def _run_next_action(self, diagnosis: CloudDiagnosis) -> bool:
         """Take the next recovery action: run repairs, run a recovery plan, or wait. Return False if none can help."""
@@ -186,7 +211,7 @@ class RecoverCommand:
             self._repair(due, diagnosis.rejoin)
             return True
         # The server with the newest writes may be booting or replaying WAL, and then nothing needs to be lost.
-        may_return = diagnosis.assessment.is_forced_failover and not (is_signed or diagnosis.is_awaiting_lost_hosts)
+        may_return = diagnosis.assessment.is_forced and not (is_signed or diagnosis.is_awaiting_lost_hosts)
         may_return = may_return and progress.should_wait(diagnosis.findings, now)
         if planned and not may_return and not progress.is_settling(diagnosis.findings, now):
             is_repeat = bool(self._plan_code) and planned.resolved.courses == self._plans[-1].resolved.courses
@@ -202,11 +227,12 @@ class RecoverCommand:
         return True
 
     def _is_rejoin_deferred(self, diagnosis: CloudDiagnosis) -> bool:
-        """Return whether the next step would undo this command's own takeover, which needs a separate decision."""
+        """Return whether the next step would undo a move that this command made or resumed. That is a new decision."""
         from dr_drills.drills.resolution import TAKEOVER_PLANS
 
-        has_taken_over = any(one.resolved.courses[0].kind in TAKEOVER_PLANS for one in self._plans)
-        return has_taken_over and bool(diagnosis.rejoin or diagnosis.is_rejoin_planned)
+        kinds = self.result.plan_kinds | {one.resolved.courses[0].kind for one in self._plans}
+        has_moved = not kinds.isdisjoint({*TAKEOVER_PLANS, PlanKind.CITY_SWITCHOVER})
+        return has_moved and bool(diagnosis.rejoin or diagnosis.is_rejoin_planned)
 
     def _note_wait(self, findings: Sequence[RepairFinding]) -> None:
         """Say what is awaited, once for each kind of problem."""
@@ -254,7 +280,6 @@ class RecoverCommand:
         if planned.resolved.courses[0].kind is not self._rejoin or planned.needs_second_person:
             confirm_plan(console, planned, options)
         self._rejoin = None
-        self._plans.append(planned)
         try:
             # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
             run = start_run(planned, options.drill_options, console.note, is_incident=True)
@@ -267,6 +292,7 @@ class RecoverCommand:
                 listed = Text("\n".join(one.en for one in commands), "\n".join(one.zh for one in commands))
                 error.fix = listed if console.as_json else SEE_ABOVE
             raise
+        self._plans.append(planned)
         self._progress.record_plan(time.monotonic())
         # The digest given with --plan identifies only the first recovery plan; later plans are not checked.
         self._options = replace(options, drill_options=replace(options.drill_options, plan=""))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -10,6 +11,7 @@ from datetime import datetime
 from functools import cache
 from pathlib import Path
 from threading import Event as Flag
+from threading import main_thread
 
 from dr_drills.drills.active_run import ActiveRun
 from dr_drills.drills.application_scope import build_scope_facts
@@ -38,7 +40,6 @@ from dr_drills.drills.runs import (
     find_run,
     generate_run_name,
     get_drills_directory,
-    hold_local_drill_lock,
     list_runs,
     read_run_scenario,
     require_current_plan,
@@ -54,9 +55,11 @@ from dr_drills.faults.injector import build_host_fault_injector
 from govcloud.errors import WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.interrupts import allow_interrupts
+from govcloud.locks import hold_cloud_lock
 from inventories.fences import site_networks
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts
+from stacks.rollout.recovery_lock import RECOVER_COMMAND
 from stacks.store.sharing import hold_shared_state_for_recovery
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
@@ -64,15 +67,21 @@ from topology.load import load_cloud
 
 @contextmanager
 def hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
-    """Hold the lock that allows one drill per cloud at a time, and yield the directory of the cloud's drill runs.
+    """Hold the cloud's lock, which deployments take too, and yield the directory of the cloud's drill runs.
 
     The lock is taken locally and in the state backend. An unreachable state backend does not block the drill, because
-    the backend may be at the lost site.
+    the backend may be at the lost site. If a recovery on another machine takes the lock over, the run is interrupted.
     """
-    folder = get_drills_directory(state_directory)
+
+    def interrupt() -> None:
+        if not command.startswith(RECOVER_COMMAND):
+            signal.pthread_kill(main_thread().ident or 0, signal.SIGTERM)
+
+    state_directory.make()
+    (folder := get_drills_directory(state_directory)).mkdir(mode=0o700, exist_ok=True)
     with (
-        hold_local_drill_lock(folder, command),
-        hold_shared_state_for_recovery(state_directory, command, note, Flag()),
+        hold_cloud_lock(state_directory.lock, command),
+        hold_shared_state_for_recovery(state_directory, command, note, Flag(), interrupt),
     ):
         yield folder
 
@@ -99,7 +108,8 @@ def start_run(
     )
     if is_production:  # A lab of the same name says nothing about the power state of this cloud's servers.
         connection.lab = None
-    with hold_drill_lock(connection.state_directory, f"govcloud drill run {name}", note) as folder:
+    command = RECOVER_COMMAND if is_incident else f"govcloud drill run {name}"
+    with hold_drill_lock(connection.state_directory, command, note) as folder:
         # Taking the lock downloads the shared state, in which a deployment may have removed a signer.
         approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
         connection.attestations = verify_attestations(connection, options.attestation_files)
@@ -127,7 +137,8 @@ def resume_run(
     windows, blackouts and the stop switch do not apply.
     """
     connection = connect_to_cloud(path, find_lab, note)
-    with hold_drill_lock(connection.state_directory, "govcloud drill resume", note) as folder:
+    command = RECOVER_COMMAND if for_recovery else "govcloud drill resume"
+    with hold_drill_lock(connection.state_directory, command, note) as folder:
         replicas, etcd_unavailable = get_journal_replicas(connection), None
         if options.break_glass:
             authorize_break_glass(connection, folder, name, options.signature_files)

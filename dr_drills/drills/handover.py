@@ -1,4 +1,4 @@
-"""Stops running drills and cleans up interrupted ones, so that `govcloud recover` can handle a real failure."""
+"""Stops running drills and cleans up interrupted runs, so that `govcloud recover` can handle a real failure."""
 
 from __future__ import annotations
 
@@ -13,17 +13,22 @@ from dr_drills.drills.guards.stop import stop_drills
 from dr_drills.drills.guards.stop_switch import open_stop_switch
 from dr_drills.drills.history import is_production_run
 from dr_drills.drills.lab_access import FindLab
-from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario
+from dr_drills.drills.recovery import observe_stable_states
+from dr_drills.drills.runs import find_run, get_drills_directory, list_runs, read_run_scenario
 from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
 from govcloud.errors import GateRefused
 from govcloud.parallel import BackgroundCalls
 from govcloud.polling import poll
 from govcloud.text import Text
+from stacks.rollout.recovery_lock import take_over_cloud_lock
 from stacks.store.lease import LEASE_TTL_S
+from topology.planning.cluster_state import Tristate
+from topology.planning.steps import PlanKind
 
 STOP_REASON = "govcloud recover"
 STOP_STALL_TIMEOUT_S = 30.0
+PLANNED_MOVES = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER, PlanKind.FAILBACK})
 LOCK_TIMEOUT_S = LEASE_TTL_S + 5
 """How long to wait for the drill lock: long enough for the locks of a dead process on another machine to expire."""
 LOOKUP_TIMEOUT_S, POLL_INTERVAL_S = 2.0, 1.0
@@ -51,7 +56,7 @@ def find_member_with_drill_lock(etcd: EtcdClient) -> EtcdClient | None:
 
 
 def stop_running_drills(connection: CloudConnection, note: NoteCallback) -> None:
-    """Set the stop switch and wait until the drill lock is free. Raises GateRefused if a drill keeps it.
+    """Set the stop switch and wait until the cloud's lock is free. It is taken from a drill that does not stop.
 
     The switch stays set, so that no scheduled drill starts during the incident.
     """
@@ -63,7 +68,13 @@ def stop_running_drills(connection: CloudConnection, note: NoteCallback) -> None
     stop_drills(connection.path, STOP_REASON, STOP_STALL_TIMEOUT_S, note)
     allow = f"govcloud drill allow {connection.path}"
     note(Text(f"new drills are blocked until you run: {allow}", f"在执行以下命令之前不会开始新的演练：{allow}"))
-    _retry_while_locked(take_lock)
+    try:
+        _retry_while_locked(take_lock)
+    except GateRefused as error:
+        if error.code not in LOCK_ERROR_CODES:
+            raise
+        take_over_cloud_lock(connection.state_directory, note)
+        _retry_while_locked(take_lock)
 
 
 def close_interrupted_drills(
@@ -84,6 +95,32 @@ def close_interrupted_drills(
         )
         _retry_while_locked(partial(heal_runs, connection.path, name, find_lab, on_event, note))
     return bool(names)
+
+
+def close_stranded_move(
+    connection: CloudConnection, name: str, find_lab: FindLab, on_event: EventCallback, note: NoteCallback
+) -> bool:
+    """End the interrupted run `name` if it is a planned move and a site is now unreachable. Return whether it was.
+
+    Resuming it would only wait for that site, while the diagnosis has a plan for every state that it can leave.
+    """
+    resolved = read_run_scenario(find_run(get_drills_directory(connection.state_directory), name))
+    if any(request.kind not in PLANNED_MOVES for request in resolved.courses):
+        return False
+    states = observe_stable_states(connection)
+    sites = (
+        state.sites[site] for one, state in states.items() if one in resolved.services for site in state.database_sites
+    )
+    if all(site.reached is Tristate.YES for site in sites):
+        return False
+    note(
+        Text(
+            f"{name} was interrupted and is given up, because a site is unreachable",
+            f"{name} 已中断；因有中心不可达，不再继续",
+        )
+    )
+    heal_runs(connection.path, name, find_lab, on_event, note)
+    return True
 
 
 def _retry_while_locked(act: Callable[[], object]) -> None:

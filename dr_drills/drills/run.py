@@ -82,6 +82,7 @@ class RunController:
         self._decider = FailoverDecider(resolved, self._log, self._clock, approvals.operator)
         self._errors: list[Mapping[str, str]] = []
         self._rejoin_s: float | None = None
+        self._is_stranded = False
         self._uploads: WorkloadRunner | None = None
         self._supervisor, self._is_cut_short, self._is_rolling_back = environment.supervisor, False, False
         applications = environment.applications or select_no_applications(journal.folder)
@@ -122,6 +123,9 @@ class RunController:
             self._run_observed_phases(
                 ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.is_recovery)
             )
+        if self._is_stranded:
+            call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)
+            return
         if not self._resolved.ends_degraded:
             self._incident.record_saved_copies()
         self._counter.count_losses(self._rejoin_s)
@@ -258,6 +262,10 @@ class RunController:
     def _recover(self, waiter: ClientWaiter, *, decided: bool) -> None:
         stuck = decided and not self._try_plans(self._resolved.courses)
         if self._resolved.scenario.is_recovery:
+            # Without a primary, every use of the test rows waits for a timeout while `recover` needs the lock.
+            self._is_stranded = stuck and bool(list_cut_off_clients(waiter.clients, self._clock.monotonic()))
+            if self._is_stranded:
+                return
             self._prepare_markers()
         with self._log.phase("hold"):
             began_s, is_served = self._clock.monotonic(), False
@@ -338,7 +346,7 @@ class RunController:
         stop = error if isinstance(error, DrillStopped) else None
         try:
             self._roll_back(error)
-            if stop:  # `recover` may be waiting for the drill lock, so the rest is left to `drill clean`.
+            if stop or self._resolved.scenario.is_recovery:  # `recover` may need the lock: `drill clean` does the rest.
                 call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)
             else:
                 self._delete_test_data()

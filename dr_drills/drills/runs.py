@@ -1,9 +1,8 @@
-"""Lists and locks a cloud's recorded drill runs, and checks that an unfinished run can be resumed."""
+"""Lists a cloud's recorded drill runs, and checks that an unfinished run can be resumed."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -18,7 +17,7 @@ from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.report.history import DRILLS_FOLDER
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, WrongUsage
 from govcloud.home import StateDirectory
-from govcloud.locks import hold_cloud_lock, try_lock
+from govcloud.locks import try_lock
 from govcloud.text import Text
 from topology.derived.production_faults import find_fault_support
 from topology.planning.plan import RULES_BY_PLAN_KIND
@@ -92,14 +91,6 @@ def find_run(folder: Path, name: str) -> RecordedRun:
 _NONE_OPEN = Text(
     "there is no unfinished drill: all runs have ended and their faults are healed", "所有演练均已结束且故障已撤除"
 )
-
-
-@contextmanager
-def hold_local_drill_lock(folder: Path, command: str) -> Iterator[None]:
-    """Hold the file lock that allows one drill per cloud on this machine. Raises GateRefused if it is taken."""
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with hold_cloud_lock(folder / LOCK_FILE, command):
-        yield
 
 
 def describe_runs_with_faults(folder: Path, topology: Path) -> Iterator[Text]:

@@ -12,7 +12,7 @@ from typing import Any
 
 from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.planning import describe_operator
-from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock, require_no_open_run
+from dr_drills.drills.runs import get_drills_directory, require_no_open_run
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
@@ -66,11 +66,11 @@ class RepairResult:
 
 @contextmanager
 def lock_for_repairs(home: StateDirectory, note: Callable[[Text], None]) -> Iterator[None]:
-    """Hold the locks that keep deployments and drills from running during repairs, as they stop services on purpose.
+    """Hold the lock that keeps deployments and drills from running during repairs, as they stop services on purpose.
 
     Raises GateRefused if a deployment or drill is already running.
     """
-    with lock_cloud_for_recovery(home, COMMAND, note), hold_local_drill_lock(get_drills_directory(home), COMMAND):
+    with lock_cloud_for_recovery(home, COMMAND, note):
         require_no_open_run(get_drills_directory(home), for_recovery=True)
         yield
 

@@ -16,7 +16,6 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
 from dr_drills.failover.actions.route import build_route_command
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, STOP_SECONDS
 from govcloud.errors import GateRefused, OutsideFailed
@@ -116,10 +115,7 @@ def _restore_primary(service: RestoreService, source: RebuildSource, report: Res
     report.copies.append(
         RestoredCopy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), [])
     )
-    with (
-        lock_cloud_for_recovery(service.home, COMMAND, service.note),
-        hold_local_drill_lock(get_drills_directory(service.home), COMMAND),
-    ):
+    with lock_cloud_for_recovery(service.home, COMMAND, service.note):
         unsigned = _has_data(service, source, _inspect_hosts(service)) and not change.second_person
         if unsigned or _choose_source(service, source.at).digest != source.digest:
             what = Text(

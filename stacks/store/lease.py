@@ -40,11 +40,11 @@ def require_free_lease(copy: WorkingCopy) -> None:
 class StateLease:
     """An expiring lock on a cloud's shared state, held from `acquire` to `release`.
 
-    The `stop` event is set if the lock may have been lost.
+    The `stop` event is set if the lock may have been lost. `on_lost` is called only if another machine has taken it.
     """
 
-    def __init__(self, copy: WorkingCopy, holder: str, stop: Event) -> None:
-        self._copy, self._holder, self._stop = copy, holder, stop
+    def __init__(self, copy: WorkingCopy, holder: str, stop: Event, on_lost: Callable[[], None] = lambda: None) -> None:
+        self._copy, self._holder, self._stop, self._on_lost = copy, holder, stop, on_lost
         # The last version that was sent, and the last one that a majority accepted.
         self._attempted, self._confirmed, self._renewed_at = NO_VERSION, NO_VERSION, 0.0
         self._own_versions: list[int] = []
@@ -56,8 +56,12 @@ class StateLease:
 
         Raises GateRefused if another machine holds the lease, or `latest` lacks changes that this machine has synced.
         """
+        require_free_lease(self._copy)
+        self.seize(latest)
+
+    def seize(self, latest: StateVersion) -> None:
+        """Acquire the lease even if it is held. Its holder stops when it next renews the lease."""
         copy, history = self._copy, self._copy.history
-        require_free_lease(copy)
         changes = copy.fetch_changes(latest)
         # Save the machine id first, to recognize our own lease after a crash.
         copy.save_sync_record(copy.sync_record)
@@ -135,6 +139,7 @@ class StateLease:
             self._own_versions.clear()
             self._stop.set()
             copy.note(lease_lost_warning(copy.history.find_competing_version(version.turn)))
+            self._on_lost()
             return
         self._confirmed, self._renewed_at, self._warned = version, started_at, False
         self._own_versions.append(version.number)

@@ -17,6 +17,7 @@ from govcloud.locks import BACKEND_READ_COMMAND, describe_this_process, hold_clo
 from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
 from stacks.encryption import open_secrets
+from stacks.store import lease as leasing
 from stacks.store.address import LOCAL_ONLY, STORE_VARIABLE, open_state_backend
 from stacks.store.backend import RequestRejected, StoreSilent, backend_unavailable
 from stacks.store.identity import open_history, probe_replicas
@@ -63,7 +64,7 @@ def hold_shared_state(
             unavailable and `needed` is true.
     """
     try:
-        lease = _acquire_lease(state_dir, command, note, stop, follow_majority=False)
+        lease = _acquire_lease(state_dir, command, note, stop, _no_op, follow_majority=False)
     except StoreSilent as error:
         if needed or isinstance(error, RequestRejected):
             raise _lock_unavailable_error(error) from error
@@ -75,14 +76,14 @@ def hold_shared_state(
 
 @contextmanager
 def hold_shared_state_for_recovery(
-    state_dir: StateDirectory, command: str, note: Note, stop: Event
+    state_dir: StateDirectory, command: str, note: Note, stop: Event, on_lost: Callable[[], None] = lambda: None
 ) -> Iterator[PushState]:
     """Hold the cloud's lease in the state backend or, if the backend is unusable, warn and use the local state.
 
     The backend may be at the lost site. Raises GateRefused only if another machine holds the lease.
     """
     try:
-        lease = _acquire_lease(state_dir, command, note, stop, follow_majority=True)
+        lease = _acquire_lease(state_dir, command, note, stop, on_lost, follow_majority=True)
     except GovcloudError as error:
         if not _is_backend_fault(error) and error.code not in _MISSING_SETTINGS_CODES:
             raise
@@ -90,6 +91,30 @@ def hold_shared_state_for_recovery(
         lease = None
     with _release_afterwards(lease) as push_state:
         yield push_state
+
+
+def seize_shared_state(state_dir: StateDirectory, command: str, note: Note, may_stop: Callable[[str], bool]) -> bool:
+    """Take the lease from other machines, and keep it until they have noticed. Return whether it is free afterwards.
+
+    `may_stop` is asked about each holder. An unusable backend has no lease that could block a recovery.
+    """
+    try:
+        if not (url := backend_url(state_dir)):
+            return True
+        copy = open_working_copy(state_dir, url, note, for_writing=True)
+        leases = copy.history.find_leases(copy.sync_record.machine_id)
+        holders = [version.holder for version, age in leases if age < leasing.LEASE_TTL_S]
+        if not (holders and all(map(may_stop, holders))):
+            return not holders
+        seized = StateLease(copy, str(describe_this_process(command)), Event())
+        seized.seize(copy.history.choose_latest(follow_majority=True))
+    except GovcloudError as error:  # The caller tries again if the holder has just written.
+        if error.code != "backend-lease-held" and not _is_backend_fault(error):
+            raise
+        return True
+    with _release_afterwards(seized):
+        time.sleep(leasing.LEASE_TTL_S / 4 + 2 * leasing.PUSH_INTERVAL_S)
+    return True
 
 
 @contextmanager
@@ -114,12 +139,18 @@ def hold_sites(
 
 
 def _acquire_lease(
-    state_dir: StateDirectory, command: str, note: Note, stop: Event, *, follow_majority: bool
+    state_dir: StateDirectory,
+    command: str,
+    note: Note,
+    stop: Event,
+    on_lost: Callable[[], None],
+    *,
+    follow_majority: bool,
 ) -> StateLease | None:
     if not (url := backend_url(state_dir)):
         return None
     copy = open_working_copy(state_dir, url, note, for_writing=True)
-    lease = StateLease(copy, str(describe_this_process(command)), stop)
+    lease = StateLease(copy, str(describe_this_process(command)), stop, on_lost)
     lease.acquire(copy.history.choose_latest(follow_majority=follow_majority))
     warn_of_failed_replicas(copy)
     return lease

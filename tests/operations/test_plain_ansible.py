@@ -13,7 +13,6 @@ from pathlib import Path
 import pytest
 import yaml
 
-from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
 from govcloud.locks import hold_cloud_lock, read_lock_holder
@@ -145,13 +144,9 @@ def test_run_without_the_passphrase_fails_with_any_configuration(cloud: BuiltClo
 
 
 def test_run_is_refused_during_another_command_and_in_another_order(cloud: BuiltCloud) -> None:
-    """A drill or a recovery has a lock of its own."""
-    for lock in (
-        hold_cloud_lock(cloud.home.lock, "deploy"),
-        hold_local_drill_lock(get_drills_directory(cloud.home), "drill"),
-    ):
-        with lock:
-            assert "cloud-locked" in cloud.ansible.run("site.yml", expect=2).output
+    """Deployments, drills and recoveries all hold this lock."""
+    with hold_cloud_lock(cloud.home.lock, "deploy"):
+        assert "cloud-locked" in cloud.ansible.run("site.yml", expect=2).output
     assert "playbook-settings-unsupported" in cloud.ansible.run(cloud.write_play(LOCK, serial=1), expect=2).output
 
 

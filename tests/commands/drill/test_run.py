@@ -15,6 +15,7 @@ import cli
 from commands.drill import listing as drill_list
 from commands.drill import run as drills
 from commands.registration import run_cli
+from dr_drills.drills.drill import hold_drill_lock
 from dr_drills.drills.lab_access import LabAccess
 from dr_drills.drills.planning import DrillOptions, resolve_drill_name
 from dr_drills.drills.remote_journals import EtcdUnavailable
@@ -22,7 +23,6 @@ from dr_drills.drills.resolution import TargetSelection
 from dr_drills.drills.runs import (
     generate_run_name,
     get_drills_directory,
-    hold_local_drill_lock,
     list_runs,
     require_no_open_run,
 )
@@ -32,7 +32,8 @@ from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import NO_REPLICATION
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
-from govcloud.home import PASSPHRASE, get_state_directory
+from govcloud.home import PASSPHRASE, StateDirectory, get_state_directory
+from stacks.rollout.locking import lock_cloud
 from tests.commands.drilltown import NAME, console
 from tests.dr_drills.drills.simulated_cloud import BY_LEASE
 from tests.topology.changes import write_quanzhou
@@ -117,14 +118,12 @@ def test_scheduled_drill_starts_only_within_its_window() -> None:
         require_open_window("at night", opened)
 
 
-def test_concurrent_second_drill_is_refused(topology: Path) -> None:
-    """The error names the controller that is running."""
-    folder = folder_of(topology)
-    with (
-        hold_local_drill_lock(folder, "the first"),
-        pytest.raises(GateRefused) as refused,
-        hold_local_drill_lock(folder, "the second"),
-    ):
+@pytest.mark.parametrize("second", [hold_drill_lock, lock_cloud])
+@pytest.mark.parametrize("first", [hold_drill_lock, lock_cloud])
+def test_drills_plans_and_deployments_exclude_each_other(tmp_path: Path, first, second) -> None:
+    """The error names the command that is running."""
+    home = StateDirectory(tmp_path, "city")
+    with first(home, "the first", print), pytest.raises(GateRefused) as refused, second(home, "the second", print):
         pass
 
     assert "the first" in refused.value.what.en

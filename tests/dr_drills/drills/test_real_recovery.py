@@ -179,3 +179,23 @@ def test_outage_of_plan_without_steps_counts_from_client_start(tmp_path: Path) -
 
     assert found is not None
     assert (found.kind, found.data["phase"]) == (EventKind.PHASE_BEGAN, "hold")
+
+
+@pytest.mark.parametrize("is_cut", [True, False])
+def test_failed_move_without_a_primary_ends_without_waiting_for_the_database(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, is_cut: bool
+) -> None:
+    """Each use of the test rows would wait for a timeout while the run holds the lock that `recover` needs."""
+    cloud, reads = SimulatedCloud(tmp_path, OPERATOR), []
+    move = build_scenario("city-switchover", (), [PlanRequest(PlanKind.CITY_SWITCHOVER, PlanContext((), DR))])
+
+    def cut_dr_site() -> None:
+        if is_cut and cloud.truth.city_follows:
+            cloud.truth = replace(cloud.truth, cut=frozenset({DR}))
+
+    cloud.after_act = cut_dr_site
+    monkeypatch.setattr(cloud, "read_markers", lambda: reads.append(cloud.now) or frozenset())
+    with cloud.begin(move) as journal:
+        assert cloud.run_drill(move, journal) == ("unknown" if is_cut else "pass")
+
+    assert (read_events(tmp_path / RUN)[-1].kind, bool(reads)) == (EventKind.RUN_ENDED, not is_cut)

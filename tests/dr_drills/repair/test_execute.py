@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.drills.runs import get_drills_directory, hold_local_drill_lock
+from dr_drills.drills.drill import hold_drill_lock
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs, run_repairs
 from dr_drills.repair.state import FailedComponent, RepairFinding
@@ -71,7 +71,7 @@ def test_repairs_are_refused_during_a_deployment_or_a_plan(state_directory: Stat
     """Both stop services on purpose."""
     for other in (
         hold_cloud_lock(state_directory.lock, "govcloud deploy"),
-        hold_local_drill_lock(get_drills_directory(state_directory), "govcloud drill run"),
+        hold_drill_lock(state_directory, "govcloud drill run", print),
     ):
         with other, pytest.raises(GateRefused), lock_for_repairs(state_directory, print):
             pass
