@@ -18,7 +18,7 @@ from topology.planning.cluster_state import Tristate
 from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
-REJOINING_PLANS = frozenset({PlanKind.FAILBACK, PlanKind.TAKE_BACK, PlanKind.REPROTECT})
+REJOINING_PLANS = frozenset({PlanKind.FAILBACK, PlanKind.FINISH_FAILBACK, PlanKind.TAKE_BACK, PlanKind.REPROTECT})
 
 
 def note_outage(planned: PlannedDrill) -> dict[str, float]:

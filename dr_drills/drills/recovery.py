@@ -33,6 +33,7 @@ from topology.planning.recovery import (
 )
 from topology.planning.steps import PlanKind
 
+FORCED_PLANS = frozenset({PlanKind.FORCED_FAILOVER, PlanKind.FORCED_FAILBACK})
 MAX_POLLS, POLL_INTERVAL_S = 6, 0.5
 """Polling ends when two consecutive observations agree; after MAX_POLLS, the last observation is used."""
 
@@ -67,6 +68,11 @@ class RecoveryAssessment:
         return self.planned is not None and self.planned.resolved.courses[0].kind is PlanKind.FORCED_FAILOVER
 
     @property
+    def is_forced(self) -> bool:
+        """Whether the plan gives up a server that may have newer writes, and may yet come back."""
+        return self.planned is not None and self.planned.resolved.courses[0].kind in FORCED_PLANS
+
+    @property
     def is_healthy(self) -> bool:
         return all(one.is_healthy for one in self.diagnoses.values())
 
@@ -77,7 +83,7 @@ def find_interrupted_recovery(connection: CloudConnection) -> str:
     Raises GateRefused if the newest unfinished run is a drill that injects faults, or if its journal is unreadable.
     """
     folder = get_drills_directory(connection.state_directory)
-    open_runs = [run for run in list_runs(folder) if run.blocks_recovery]
+    open_runs = [run for run in list_runs(folder) if run.blocks_recovery and not run.is_running]
     if open_runs and (open_runs[-1].read_error or read_run_scenario(open_runs[-1]).faults):
         require_no_open_run(folder, for_recovery=True)
     return open_runs[-1].name if open_runs else ""
@@ -105,8 +111,7 @@ def plan_recovery(
         return RecoveryAssessment(diagnoses, states=states)
     # A forced failover waits for an approval, which must not delay the failover of another database.
     order = {
-        name: (diagnoses[name].impact.served is Tristate.YES, plan.kind is PlanKind.FORCED_FAILOVER)
-        for name, plan in plans.items()
+        name: (diagnoses[name].impact.served is Tristate.YES, plan.kind in FORCED_PLANS) for name, plan in plans.items()
     }
     first = plans[min(plans, key=order.__getitem__)]
     same = tuple(

@@ -17,7 +17,9 @@ from topology.model import Cloud, SiteRole
 from topology.planning.cluster_state import NO_SITE, UNKNOWN_SITE, ClusterState
 from topology.planning.steps import PlanContext, PlanKind
 
-TAKEOVER_PLANS = frozenset({PlanKind.CITY_FAILOVER, PlanKind.TAKEOVER, PlanKind.FORCED_FAILOVER})
+TAKEOVER_PLANS = frozenset(
+    {PlanKind.CITY_FAILOVER, PlanKind.TAKEOVER, PlanKind.FORCED_FAILOVER, PlanKind.FORCED_FAILBACK}
+)
 """Plans that keep the lost sites' databases stopped until a later plan rejoins them."""
 DEGRADING_PLANS = TAKEOVER_PLANS | {PlanKind.FAILOVER, PlanKind.CITY_SWITCHOVER, PlanKind.SERVE_ALONE}
 """Plans after which the cloud serves clients with reduced redundancy until a later plan restores it."""
@@ -89,7 +91,10 @@ class ResolvedScenario:
     @property
     def ends_degraded(self) -> bool:
         """Whether the plans leave a site out of the cluster, so that the drill must not wait for full health."""
-        return not self.afterwards and any(request.kind in DEGRADING_PLANS for request in self.courses)
+        return not self.afterwards and any(
+            one.kind in DEGRADING_PLANS or (one.kind is PlanKind.FINISH_FAILBACK and one.case.lost)
+            for one in self.courses
+        )
 
     @property
     def lost_sites(self) -> tuple[str, ...]:

@@ -54,6 +54,7 @@ PHASE_BY_ACTION: dict[StepAction, str] = {
             StepAction.DEMOTE_DR,
             StepAction.ATTACH_CITY,
             StepAction.PROMOTE_CITY,
+            StepAction.FORCE_CITY,
         ),
         "promote",
     ),

@@ -100,6 +100,8 @@ ACTION_SPECS: dict[StepAction, ActionSpec] = {
     StepAction.ATTACH_CITY: ActionSpec(
         attach.attach_city, REST_DR | HOSTS_DR, repeats=True, watched=WatchedServers.ALL
     ),
+    StepAction.ATTACH_DR: ActionSpec(attach.attach_dr, HOSTS_DR, repeats=True),
+    StepAction.FORCE_CITY: ActionSpec(patroni.force_city, REST_DR, repeats=True, watched=WatchedServers.CITY),
     StepAction.SAVE_DIVERGED: ActionSpec(
         diverged.save_diverged_writes, frozenset({ActionRequirement.HOSTS}), repeats=True, watched=WatchedServers.ALL
     ),

@@ -109,17 +109,35 @@ def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
     hosts = state.list_database_hosts(service)
     if kind is PlanKind.FAILBACK and state.fenced:  # A server that is shut off cannot confirm that a fence is lifted.
         return not any(host.is_database and host.is_off for host in state.hosts)
+    if kind in {PlanKind.FINISH_FAILBACK, PlanKind.CITY_FAILOVER}:
+        return (_is_failback_unfinished if kind is PlanKind.FINISH_FAILBACK else _is_dr_failover_needed)(state, service)
     if kind is PlanKind.TAKE_BACK:
         is_replacing = any(host.report and host.report.etcd_has_data is False for host in state.hosts)
         return is_takeover_active(state, service) or not is_replacing
-    if kind not in {PlanKind.RESTART, PlanKind.REPROTECT} or state.fenced:
-        return True
-    if kind is PlanKind.REPROTECT:
-        return False  # With no fence to lift, it would only wait for a database that it does not start.
+    if kind is not PlanKind.RESTART or state.fenced:
+        # With no fence to lift, `reprotect` would only wait for a database that it does not start.
+        return kind is not PlanKind.REPROTECT or bool(state.fenced)
     if not hosts:  # the members of a group report themselves whether a plan holds them
         return any(site.off is Tristate.YES for site in state.worlds[service].sites.values())
     databases = [host.report.database for host in hosts if host.report and host.report.database]
     return any(server.kept_down or server.boot_wait_s > BOOT_GUARD_S for server in databases)
+
+
+def _is_failback_unfinished(state: CloudState, service: str) -> bool:
+    """Look at the route files, because a proxy without a backend may also just be cut off from the primary."""
+    routes = (host.report.routes for host in state.hosts if host.report and service in host.host.proxy.services)
+    is_misrouted = any(one.get(f"route-{service}", one.get("route")) == ClusterSide.DR for one in routes)
+    return is_misrouted or state.worlds[service].following(ClusterSide.DR) is Tristate.NO
+
+
+def _is_dr_failover_needed(state: CloudState, service: str) -> bool:
+    """With every site reachable, a DR site that is promoted already needs the plan only if its boot guard waits."""
+    cluster, hosts = state.worlds[service], state.list_database_hosts(service)
+    if any(site.reached is not Tristate.YES for site in cluster.sites.values()):
+        return True
+    at_dr = (host.report.database for host in hosts if host.report and host.host.site == cluster.dr)
+    is_promoted = bool(hosts) and cluster.following(ClusterSide.DR) is Tristate.NO
+    return not is_promoted or any(server and server.boot_wait_s > BOOT_GUARD_S for server in at_dr)
 
 
 def _is_boot_guarded(state: CloudState, host: HostState) -> bool:

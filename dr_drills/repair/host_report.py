@@ -245,6 +245,7 @@ def main(request: dict[str, Any]) -> None:
         },
         **disks,
         "certificate_end": read_certificate_end(),
+        "routes": {path.name: read_text(path).strip() for path in Path("/etc/govcloud").glob("route*")},
         "etcd_has_data": has_etcd_data() if has_volume else None,
         "database": describe_database(units, request["kept_down"], has_volume=has_volume) if PATRONI in units else None,
     }

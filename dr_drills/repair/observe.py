@@ -155,6 +155,7 @@ def parse_host_report(output: str) -> HostReport:
         None if end is None else (end - time.time()) / DAY_S,
         document["etcd_has_data"],
         document["database"] and DatabaseHostState(**document["database"]),
+        document["routes"],
     )
 
 
@@ -164,7 +165,7 @@ def drop_untrusted_state(host: Host, report: HostReport) -> HostReport:
         return report
     expected = list_units(host)
     units = {name: unit for name, unit in report.units.items() if name in expected or name.startswith("govcloud-")}
-    return replace(report, units=units, etcd_has_data=None, database=None)
+    return replace(report, units=units, etcd_has_data=None, database=None, routes={})
 
 
 @cache

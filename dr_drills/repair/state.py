@@ -61,7 +61,8 @@ class HostReport:
     """The state of a host's services, disks, certificate and database, collected over SSH.
 
     `free_bytes` and `volume_faults`, the ids of findings such as `disk-stalled`, are by mount point.
-    `certificate_days` is the time until the certificate expires, negative once it has.
+    `certificate_days` is the time until the certificate expires, negative once it has. `routes` has the content of
+    a proxy's route files, by name.
     """
 
     units: Mapping[str, UnitState]
@@ -70,6 +71,7 @@ class HostReport:
     certificate_days: float | None = None
     etcd_has_data: bool | None = None
     database: DatabaseHostState | None = None
+    routes: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

@@ -26,6 +26,7 @@ CITY_LOST = "Both active sites are lost"
 CITY_BACK = "Rebuild the active sites from the DR site"
 TO_CITY = "Fail back from the DR site"
 TO_DR = "Planned switchover to the DR site"
+DR_LOST = "The DR site is lost while the active sites follow it"
 STOPPED = "Start databases when no site took over"
 SECTIONS_BY_DIAGNOSIS: Mapping[str, tuple[str, ...]] = {
     "nobody-answers": (INSPECT,),
@@ -40,6 +41,7 @@ SECTIONS_BY_DIAGNOSIS: Mapping[str, tuple[str, ...]] = {
     "site-lost": (SITE_LOST,),
     "dr-lost": (STOPPED,),
     "well": ("Planned switchover", TO_DR),
+    "city-stepped-down": (DR_LOST,),
     "newest-lost": (NEWEST_LOST,),
     "nobody-leads": (STOPPED, "etcd is out of space"),
     "city-lost": (CITY_LOST,),

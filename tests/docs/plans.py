@@ -88,7 +88,11 @@ def describe_state(state: ClusterState) -> str:
 def list_transitions() -> tuple[StateTransition, ...]:
     """Return every transition once, in the order of SEQUENCES."""
     transitions = (edge for sequence in SEQUENCES for edge in _simulate_sequence(sequence))
-    return tuple(dict.fromkeys((*transitions, *_simulate_abandoned_takeover(), *_simulate_forced_failover())))
+    return tuple(
+        dict.fromkeys(
+            (*transitions, *_simulate_abandoned_takeover(), *_simulate_forced_failover(), *_simulate_forced_failback())
+        )
+    )
 
 
 def _simulate_abandoned_takeover() -> Iterator[StateTransition]:
@@ -108,6 +112,18 @@ def _simulate_forced_failover() -> Iterator[StateTransition]:
     yield _build_transition(healthy, failed, "B falls behind, then A lost")
     promoted, steps = simulate_plan(PlanKind.FORCED_FAILOVER, failed, PlanContext((A,), B))
     yield _build_transition(failed, promoted, str(PlanKind.FORCED_FAILOVER), steps)
+
+
+def _simulate_forced_failback() -> Iterator[StateTransition]:
+    """Yield the transitions in which the DR site is lost after a switchover to it."""
+    moved, _ = simulate_plan(PlanKind.CITY_SWITCHOVER, build_healthy_state(), PlanContext((), DR))
+    failed = moved.with_site(DR, reached=Tristate.NO)
+    yield _build_transition(moved, failed, "DR lost")
+    promoted, steps = simulate_plan(PlanKind.FORCED_FAILBACK, failed, PlanContext((DR,), A))
+    yield _build_transition(failed, promoted, str(PlanKind.FORCED_FAILBACK), steps)
+    yield _build_transition(promoted, healed := simulate_healing(promoted), "lost sites return")
+    final, steps = simulate_plan(PlanKind.FINISH_FAILBACK, healed, PlanContext((), A))
+    yield _build_transition(healed, final, str(PlanKind.FINISH_FAILBACK), steps)
 
 
 def _simulate_sequence(sequence: RecoverySequence) -> Iterator[StateTransition]:

@@ -7,11 +7,11 @@ from itertools import groupby
 from typing import NamedTuple
 
 from topology.planning import predicates
-from topology.planning.cluster_state import ClusterState, Tristate
+from topology.planning.cluster_state import ClusterSide, ClusterState, Tristate
 from topology.planning.shared_rules import GROUP_KINDS
 from topology.planning.steps import PlanContext, PlanKind
 
-LOSSY_PLANS = frozenset({PlanKind.FORCED_FAILOVER, PlanKind.TAKEOVER, PlanKind.CITY_FAILOVER})
+LOSSY_PLANS = frozenset({PlanKind.FORCED_FAILOVER, PlanKind.TAKEOVER, PlanKind.CITY_FAILOVER, PlanKind.FORCED_FAILBACK})
 """The plans that promote a copy which may lack acknowledged writes."""
 
 
@@ -55,6 +55,10 @@ def _list_others(sites: Sequence[str], to: str) -> tuple[str, ...]:
     return tuple(site for site in sites if site != to)
 
 
+def _list_unreachable(state: ClusterState) -> tuple[str, ...]:
+    return tuple(site for site in state.database_sites if state.sites[site].reached is not Tristate.YES)
+
+
 def _list_city_contexts(state: ClusterState) -> Iterator[PlanContext]:
     reachable = (site for site in state.city if state.sites[site].reached is Tristate.YES)
     yield from (PlanContext(_list_others(state.city, to), to) for to in reachable)
@@ -67,9 +71,11 @@ def _list_reprotect_contexts(state: ClusterState) -> Iterator[PlanContext]:
 def _list_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
     """Yield a failover to each active site that can be elected, the one with the newest data first.
 
-    A site whose database is down counts only if no other copy is left.
+    A site whose database is down counts only if no other copy is left. A site that answers is not lost: the observers
+    would refuse to fence it, and the hosts elect a primary by themselves.
     """
-    eligible = [one for one in _list_city_contexts(state) if one.to not in state.outdated]
+    contexts = (one for one in _list_city_contexts(state) if not {*one.lost} - {*_list_unreachable(state)})
+    eligible = [one for one in contexts if one.to not in state.outdated]
     running = [one for one in eligible if state.has_promotable_copy(one.to)]
     if running or not any(list_forced_contexts(state)):
         yield from sorted(running or eligible, key=lambda one: state.rank_copy(one.to), reverse=True)
@@ -92,6 +98,12 @@ def _list_dr_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
         yield PlanContext(state.city, state.dr)
 
 
+def _list_dr_restart_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    """Yield a failover to a promoted DR site that waits after a boot. It starts once it fences the active sites."""
+    if state.kind not in GROUP_KINDS and state.following(ClusterSide.DR) is Tristate.NO:
+        yield from _list_dr_failover_contexts(state)
+
+
 def _list_dr_switchover_contexts(state: ClusterState) -> Iterator[PlanContext]:
     if state.dr:
         yield PlanContext((), state.dr)
@@ -104,6 +116,18 @@ def _can_all_rejoin(state: ClusterState) -> bool:
 
 def _list_failback_contexts(state: ClusterState) -> Iterator[PlanContext]:
     yield from (PlanContext(state.city, to) for to in state.city if _can_all_rejoin(state))
+
+
+def _list_forced_failback_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    """Yield a promotion of each active site's standby, the standby leader first, unless the DR database runs."""
+    if state.dr and state.following(ClusterSide.CITY) is Tristate.YES and not state.has_promotable_copy(state.dr):
+        standbys = sorted(filter(state.has_promotable_copy, state.city), key=lambda site: site != state.holder)
+        yield from (PlanContext((state.dr,), to) for to in standbys if state.kind not in GROUP_KINDS)
+
+
+def _list_finish_contexts(state: ClusterState) -> Iterator[PlanContext]:
+    if state.dr and state.kind not in GROUP_KINDS:
+        yield PlanContext(_list_unreachable(state), state.holder)
 
 
 def _list_take_back_contexts(state: ClusterState) -> Iterator[PlanContext]:
@@ -122,5 +146,8 @@ FORCED_TAKEOVER = CandidatePlan(PlanKind.FORCED_FAILOVER, _list_forced_takeover_
 TAKEOVER = CandidatePlan(PlanKind.TAKEOVER, _list_takeover_contexts)
 TAKE_BACK = CandidatePlan(PlanKind.TAKE_BACK, _list_take_back_contexts)
 CITY_FAILOVER = CandidatePlan(PlanKind.CITY_FAILOVER, _list_dr_failover_contexts)
+DR_RESTART = CandidatePlan(PlanKind.CITY_FAILOVER, _list_dr_restart_contexts)
 CITY_SWITCHOVER = CandidatePlan(PlanKind.CITY_SWITCHOVER, _list_dr_switchover_contexts)
 FAILBACK = CandidatePlan(PlanKind.FAILBACK, _list_failback_contexts)
+FORCED_FAILBACK = CandidatePlan(PlanKind.FORCED_FAILBACK, _list_forced_failback_contexts)
+FINISH_FAILBACK = CandidatePlan(PlanKind.FINISH_FAILBACK, _list_finish_contexts)

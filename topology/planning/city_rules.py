@@ -9,6 +9,7 @@ from topology.planning import group_rules as group
 from topology.planning import predicates
 from topology.planning.cluster_state import ClusterSide, ClusterState, EtcdMemberState, Tristate
 from topology.planning.shared_rules import (
+    ALL_KINDS,
     AWAIT_SYNC_STANDBY,
     FENCE,
     PROVE_OFF,
@@ -195,6 +196,17 @@ UNFENCE_WIPED = replace(
         "该中心的数据库已停止、etcd 成员已清除，可安全解除隔离",
     ),
 )
+UNFENCE_SURVIVOR = replace(
+    UNFENCE,
+    id="unfence-survivor",
+    targets=target_new_primary,
+    guard=predicates.all_of(predicates.new_primary_is_promoted, predicates.lost_have_no_old_etcd_data),
+    reason=Text(
+        "the returning sites may still fence the primary's site from an earlier failure",
+        "恢复的中心可能仍因更早的故障而隔离着主库所在的中心",
+    ),
+    kinds=ALL_KINDS,
+)
 ADD_MEMBER = StepRule(
     id="add-member",
     action=StepAction.ADD_MEMBER,
@@ -265,14 +277,25 @@ START_STOPPED = replace(
         "为接管而停止，但接管并未发生：由持有租约或拥有全部写入的一方重新成为主库",
     ),
 )
+UNFENCE_STANDBY_DR = replace(
+    UNFENCE_SURVIVOR,
+    id="unfence-standby-dr",
+    targets=lambda state, _context: (state.dr,) if state.dr and state.following(ClusterSide.DR) is Tristate.YES else (),
+    guard=predicates.new_primary_is_promoted,
+    done=predicates.any_of(predicates.is_not_fenced, predicates.negate(predicates.is_reachable)),
+    reason=Text(
+        "the returning site may still fence the DR site, which is a standby, from an earlier takeover",
+        "恢复的中心可能仍因更早的接管而隔离着作为备库的灾备中心",
+    ),
+)
 SWITCHOVER = (build_preparation(predicates.holds_lease), SWITCH, group.SWITCH, VERIFY_WRITE, AWAIT_SYNC_STANDBY)
 FAILOVER = (FENCE, RELEASE_LEASE, group.AWAIT_ELECTION, VERIFY_WRITE)
 FAILOVER_BY_LEASE = (group.AWAIT_ELECTION, AWAIT_LEASE, VERIFY_WRITE)
-REPROTECT = (UNFENCE, group.UNFENCE_MEMBER, AWAIT_SYNC_STANDBY)
+REPROTECT = (UNFENCE, group.UNFENCE_MEMBER, UNFENCE_STANDBY_DR, AWAIT_SYNC_STANDBY)
 TAKEOVER = (PROVE_OFF, FENCE, FORCE_ETCD, TAKE_LEASE, SERVE_ALONE, group.TAKE_OVER, VERIFY_WRITE)
 ALONE = (SERVE_ALONE, VERIFY_WRITE)
 RESTART = (UNFENCE_WITHOUT_TAKEOVER, group.UNFENCE_UNCHANGED, START_STOPPED, group.RELEASE)
 TAKE_BACK = (
-    *(STOP_LOST, WIPE_MEMBER, SAVE_LOST, UNFENCE_WIPED, group.UNFENCE_MEMBER),
+    *(STOP_LOST, WIPE_MEMBER, SAVE_LOST, UNFENCE_WIPED, group.UNFENCE_MEMBER, UNFENCE_SURVIVOR),
     *(ADD_MEMBER, START, group.REJOIN, AWAIT_SYNC_STANDBY),
 )

@@ -9,6 +9,7 @@ from topology.planning import group_rules as group
 from topology.planning import predicates
 from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, NodeRole, Tristate
 from topology.planning.shared_rules import (
+    ALL_KINDS,
     AWAIT_SYNC_STANDBY,
     FENCE,
     PROVE_OFF,
@@ -82,6 +83,18 @@ UNFENCE_STOPPED = StepRule(
     timeout_s=20.0,
     serves=True,
     reason=Text("all databases in the city are stopped, so unfencing is safe", "同城数据库均已停止，可安全解除隔离"),
+)
+UNFENCE_DR = replace(
+    UNFENCE_STOPPED,
+    id="unfence-dr",
+    targets=target_dr_site,
+    guard=predicates.dr_has_primary,
+    done=predicates.any_of(predicates.is_not_fenced, FAILBACK_UNDER_WAY),
+    reason=Text(
+        "an active site may still fence the DR site from a takeover that was interrupted",
+        "生产中心可能仍因一次中断的接管而隔离着灾备中心",
+    ),
+    kinds=ALL_KINDS,
 )
 COMPARE_FORKS = StepRule(
     id="compare-forks",
@@ -293,6 +306,7 @@ FAILBACK = (
     STOP_CITY,
     UNFENCE_STOPPED,
     group.UNFENCE_MEMBER,
+    UNFENCE_DR,
     COMPARE_FORKS,
     SAVE_DIVERGED,
     REBUILD_CITY,

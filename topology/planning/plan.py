@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from topology.planning import city_rules, dr_rules, forced_rules
+from topology.planning import city_rules, dr_rules, forced_rules, return_rules
 from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.condition_texts import describe_unmet_conditions
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, PlanStep, StepRule
@@ -22,6 +22,8 @@ RULES_BY_PLAN_KIND: dict[PlanKind, tuple[StepRule, ...]] = {
     PlanKind.CITY_FAILOVER: dr_rules.CITY_FAILOVER,
     PlanKind.CITY_SWITCHOVER: dr_rules.CITY_SWITCHOVER,
     PlanKind.FAILBACK: dr_rules.FAILBACK,
+    PlanKind.FORCED_FAILBACK: return_rules.FORCED_FAILBACK,
+    PlanKind.FINISH_FAILBACK: return_rules.FINISH_FAILBACK,
 }
 """The steps of each plan for all kinds of database. One list orders them, because the services share their fences."""
 

@@ -218,13 +218,23 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "the primary is at {dr}, but clients are not routed there yet", "主库位于 {dr}，但业务流量尚未路由到该中心"
         ),
         _INTERRUPTED,
-        (candidates.CITY_FAILOVER,),
+        (candidates.CITY_SWITCHOVER, candidates.CITY_FAILOVER),
     ),
     DiagnosisRule(
         "dr-leads-alone",
         _dr_has_primary,
         Text("the primary is at {dr}; {sites} cannot be reached", "主库位于 {dr}；无法连接 {sites}"),
         _BY_DR,
+    ),
+    DiagnosisRule(
+        "city-stepped-down",
+        lambda state: _holds(predicates.city_follows, state) and any(_are_reachable(state, s) for s in state.city),
+        Text(
+            "the active sites are standbys of {dr}, which has no primary or cannot be reached",
+            "生产中心已转为 {dr} 的备库，而该中心没有主库或无法连接",
+        ),
+        _INTERRUPTED,
+        (candidates.FAILBACK, candidates.CITY_SWITCHOVER, candidates.FORCED_FAILBACK),
     ),
     DiagnosisRule(
         "newest-lost",
@@ -281,13 +291,14 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "主库位于 {leader}；同城另一中心已隔离或尚未成为同步备库",
         ),
         _NO_REDUNDANCY,
-        (candidates.REPROTECT, candidates.RESTART),
+        (candidates.FINISH_FAILBACK, candidates.REPROTECT, candidates.RESTART),
     ),
     DiagnosisRule(
         "site-lost",
         lambda state: _city_has_primary(state) and not _are_reachable(state, *state.city),
         Text("the primary is at {leader}; {sites} cannot be reached", "主库位于 {leader}；无法连接 {sites}"),
         _NO_REDUNDANCY,
+        (candidates.FINISH_FAILBACK,),
     ),
     DiagnosisRule(
         "dr-lost",
@@ -297,7 +308,7 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
             "同城集群健康；无法确认 {dr} 正在复制",
         ),
         _SERVED,
-        (candidates.RESTART,),
+        (candidates.FINISH_FAILBACK, candidates.RESTART),
     ),
     DiagnosisRule(
         HEALTHY,
@@ -305,13 +316,20 @@ DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
         # This makes no claim about replication: etcd can list a standby that is not ready. The health checks test that.
         Text("the primary is at {leader}; no failover or failback is needed", "主库位于 {leader}；无需切换或回切"),
         _SERVED,
+        (candidates.FINISH_FAILBACK,),
     ),
     DiagnosisRule(
         "nobody-leads",
         lambda state: _are_reachable(state, *state.sites),
         Text("all sites are reachable, but there is no primary", "各中心均可连接，但没有主库"),
         _INTERRUPTED,
-        (candidates.FAILBACK, candidates.CITY_SWITCHOVER, candidates.RESTART, candidates.FORCED_FAILOVER),
+        (
+            candidates.FAILBACK,
+            candidates.CITY_SWITCHOVER,
+            candidates.RESTART,
+            candidates.FORCED_FAILOVER,
+            candidates.DR_RESTART,
+        ),
     ),
     DiagnosisRule(
         "city-lost",

@@ -23,6 +23,8 @@ class PlanKind(StrEnum):
     TAKE_BACK = "take-back"
     SERVE_ALONE = "serve-alone"
     FAILBACK = "failback"
+    FORCED_FAILBACK = "forced-failback"
+    FINISH_FAILBACK = "finish-failback"
     REPROTECT = "reprotect"
     RESTART = "restart"
 
@@ -45,6 +47,8 @@ class StepAction(StrEnum):
     DEMOTE_DR = "demote-dr"
     ATTACH_CITY = "attach-city"
     PROMOTE_CITY = "promote-city"
+    FORCE_CITY = "force-city"
+    ATTACH_DR = "attach-dr"
     COMPARE_FORKS = "compare-forks"
     REBUILD_CITY = "rebuild-city"
     SAVE_DIVERGED = "save-diverged"

@@ -1,4 +1,4 @@
-"""Turns the active sites' Patroni cluster, running or stopped, into a standby cluster of the DR site."""
+"""Turns one of a database's two Patroni clusters, running or stopped, into a standby cluster of the other."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 from dr_drills.failover.actions.errors import Refused
 from dr_drills.failover.actions.lease import build_revision_check, run_transaction
 from dr_drills.failover.actions.patroni import (
+    build_city_source,
     build_dr_source,
     make_city_standby,
     query_running_members,
@@ -16,6 +17,7 @@ from dr_drills.failover.actions.patroni import (
 from dr_drills.failover.actions.servers import start_databases
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_from_first_member
+from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.text import Text
 from health.probes.etcd import encode_base64
 from topology.planning.cluster_state import ClusterState
@@ -34,22 +36,32 @@ def attach_city(tools: ActionTools, state: ClusterState, context: PlanContext, s
     if running_hosts:
         make_city_standby(tools)
     else:
-        _write_standby_config(tools, context)
+        _write_standby_config(tools, tools.database.city, build_dr_source(tools), context.to)
     stopped = [host for host in tools.database.city.servers if host not in running_hosts]
     if stopped:
         start_databases(tools, stopped)
 
 
-def _write_standby_config(tools: ActionTools, context: PlanContext) -> None:
+def attach_dr(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Make the stopped DR cluster replicate from the active sites, then start it. Raises as `attach_city` does."""
+    del state, context
+    cluster = tools.get_cluster_at(step.target)
+    _write_standby_config(tools, cluster, build_city_source(tools, cluster), step.target, slots={})
+    start_databases(tools, cluster.servers)
+
+
+def _write_standby_config(
+    tools: ActionTools, cluster: PatroniCluster, source: dict[str, Any], site: str, **more: object
+) -> None:
     client = tools.create_client(API_TIMEOUT_S)
-    address, keys = read_from_first_member(client, tools.database.city, context.to)
+    address, keys = read_from_first_member(client, cluster, site)
     if keys.is_standby_cluster is None:
         raise Refused(
             Text("the cluster has no Patroni configuration in etcd", "etcd 中没有该集群的 Patroni 配置"),
             code="patroni-config-missing",
             where=keys.scope,
         )
-    if not run_transaction(client, address, build_attach_transaction(keys, build_dr_source(tools))):
+    if not run_transaction(client, address, build_attach_transaction(keys, source, **more)):
         raise Refused(
             Text(
                 "the Patroni configuration in etcd was modified concurrently; nothing was changed",
@@ -60,9 +72,9 @@ def _write_standby_config(tools: ActionTools, context: PlanContext) -> None:
         )
 
 
-def build_attach_transaction(keys: PatroniKeys, source: dict[str, Any]) -> dict[str, Any]:
+def build_attach_transaction(keys: PatroniKeys, source: dict[str, Any], **more: object) -> dict[str, Any]:
     """Return the etcd transaction that makes a stopped cluster a standby of `source` and clears its leader key."""
-    settings = {**keys.get_json("config"), "standby_cluster": source}
+    settings = {**keys.get_json("config"), "standby_cluster": source, **more}
     settings.pop("pause", None)  # The pause kept databases from starting before their upstream was configured.
     config, leader, failover = (
         encode_base64(build_key_path(keys.scope, name)) for name in ("config", "leader", "failover")

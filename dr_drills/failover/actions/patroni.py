@@ -18,13 +18,18 @@ from health.probes.patroni import PORT, PatroniReading, read_patroni
 from inventories.clusters import sql_identifier
 from inventories.fleet import Host
 from playbooks.host.database.patroni_leadership import WAIVER
-from topology.planning.cluster_state import NO_SITE, ClusterState
+from topology.planning.cluster_state import NO_SITE, ClusterSide, ClusterState, Tristate
 from topology.planning.steps import PlanContext, PlanStep, RequiredApproval
 
 REST_USER = "patroni"
 REST_PASSWORD_KEY = "restapi"  # noqa: S105 - the key under which the password is stored, not the password
 SUCCESS_STATUSES = frozenset({200, 202})
 POSTGRESQL_PORT = 5432
+RESERVED_TIMELINES = 10
+"""How many timeline IDs the leader guard skips in a forced failback, because the DR site may have used them unseen.
+
+It takes one at its promotion and one at each restart. Equal IDs would be mistaken for equal histories.
+"""
 
 
 def send_patroni_request(
@@ -127,13 +132,16 @@ def demote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, ste
     """Turn the DR cluster back into a standby cluster that replicates from the active sites."""
     del state, context
     cluster = tools.get_cluster_at(step.target)
-    source = {
-        **build_standby_source(tools.database.city),
-        "primary_slot_name": cluster.servers[0].patroni.standby_slot or None,
-    }
+    source = build_city_source(tools, cluster)
     send_patroni_request(
         tools, _pick_responding_member(tools, cluster), "PATCH", "/config", {"standby_cluster": source}, API_TIMEOUT_S
     )
+
+
+def build_city_source(tools: ActionTools, dr: PatroniCluster) -> dict[str, Any]:
+    """Return the Patroni `standby_cluster` settings that make the DR site stream WAL from the active sites."""
+    slot = dr.servers[0].patroni.standby_slot or None
+    return {**build_standby_source(tools.database.city), "primary_slot_name": slot}
 
 
 def move_standby_leader(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -160,6 +168,21 @@ def promote_city(tools: ActionTools, state: ClusterState, context: PlanContext, 
     send_patroni_request(
         tools, _pick_responding_member(tools, city), "PATCH", "/config", {"standby_cluster": None}, API_TIMEOUT_S
     )
+
+
+def force_city(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
+    """Promote the active sites' Patroni cluster from standby without the DR site, which may have been promoted."""
+    if state.following(ClusterSide.CITY) is not Tristate.YES:
+        return
+    city = tools.database.city
+    if state.holder not in {context.to, NO_SITE} and state.is_newer(context.to, state.holder) is Tristate.YES:
+        move_standby_leader(tools, state, context, step)
+    member = _pick_responding_member(tools, city)
+    newest = max(state.rank_copy(site)[0] for site in state.city)
+    # While the other active site has a standby, commits go on waiting for a second site.
+    waiver = {} if sum(map(state.has_promotable_copy, state.city)) > 1 else {WAIVER: True}
+    change = {"standby_cluster": None, "reserved_timeline": newest + RESERVED_TIMELINES, **waiver}
+    send_patroni_request(tools, member, "PATCH", "/config", change, API_TIMEOUT_S)
 
 
 def make_city_standby(tools: ActionTools) -> None:

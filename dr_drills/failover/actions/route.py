@@ -10,6 +10,7 @@ from inventories.components import Component
 from inventories.fleet import Host
 from topology.planning.cluster_state import ClusterSide, ClusterState
 from topology.planning.forced_rules import ROUTE_SERVICE
+from topology.planning.return_rules import ROUTE_BACK
 from topology.planning.steps import PlanContext, PlanStep
 
 WRITE_TIMEOUT_S = 10.0
@@ -35,13 +36,15 @@ def build_route_command(service: str, side: ClusterSide, *, alone: bool) -> tupl
 def route_proxies(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
     """Route every proxy to the cluster of the new primary. Proxies at lost sites are updated without waiting for them.
 
-    The route applies to all databases behind a proxy, except in a forced failover. Raises NoAnswer if a proxy at a
-    surviving site was not updated.
+    The route applies to all databases behind a proxy, except in a forced failover, and on a way back that may leave
+    other databases at the DR site. Raises NoAnswer if a proxy at a surviving site was not updated.
     """
     del state
     assert tools.hosts is not None
     side = ClusterSide.DR if context.to == tools.database.dr_site else ClusterSide.CITY
-    run, argv = tools.hosts.run, build_route_command(tools.database.name, side, alone=step.rule is ROUTE_SERVICE)
+    has_others = any(set(proxy.proxy.services) - {tools.database.name} for proxy in list_proxy_hosts(tools))
+    is_alone = step.rule is ROUTE_SERVICE or (step.rule is ROUTE_BACK and has_others)
+    run, argv = tools.hosts.run, build_route_command(tools.database.name, side, alone=is_alone)
     lost, others = (
         {
             p: partial(run, p.name, argv, WRITE_TIMEOUT_S)

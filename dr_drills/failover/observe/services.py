@@ -81,7 +81,7 @@ def list_etcd_sharers(fleet: Fleet, service: str, context: PlanContext) -> list[
     """
     databases = find_databases(fleet)
     own = databases.get(service)
-    if own is None or own.dr_site not in context.lost or context.to in context.lost:
+    if own is None or own.dr_site not in context.lost or context.to in context.lost or len(context.lost) < 2:
         return []
     members = set(own.city.etcd_addresses)
     return [one for one in databases.values() if one.dr is None and members.intersection(one.city.etcd_addresses)]

@@ -9,12 +9,14 @@ import argparse
 import json
 import math
 import os
+import re
 import signal
 import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
+from ipaddress import ip_address, ip_network
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +34,7 @@ A reboot removes the file. An operator who knows that there was no takeover may 
 TAKEOVER_UNKNOWN = (
     f"cannot rule out a takeover, because some hosts do not answer. If there was none, run: touch {STARTED_MARKER}"
 )
+FENCES = Path("/var/lib/govcloud/fences")
 PAUSE_SECONDS = 2.0
 RUNNING = ("running", "streaming")
 
@@ -114,13 +117,23 @@ def query_patroni(node: str, path: str) -> dict[str, Any]:
     return fetch_json(f"https://{node}:{REST_PORT}/{path}", create_tls_context())
 
 
-def wait_until_safe(find_blocker: Callable[[], str], no_answer_timeout: float) -> None:
-    """Wait until this node may start. If hosts merely do not answer, wait at most `no_answer_timeout` seconds."""
+def are_fenced(nodes: list[str]) -> bool:
+    """Return whether this host fences all these nodes, as the DR site does after a failover.
+
+    Without the fences, the active sites may be its standbys, which a forced failback promotes while this host is off.
+    """
+    rules = "".join(file.read_text(encoding="utf-8") for file in FENCES.glob("*"))
+    networks = [ip_network(text) for text in re.findall(r"[\d.]+/\d+", rules)]
+    return all(any(ip_address(node) in network for network in networks) for node in nodes)
+
+
+def wait_until_safe(find_blocker: Callable[[], str], no_answer_timeout: float, others: list[str]) -> None:
+    """Wait until this node may start. If the `others` are fenced, wait at most `no_answer_timeout` for answers."""
     began, last_reason = time.monotonic(), ""
     while not STARTED_MARKER.exists() and (reason := find_blocker()):
         if reason != TAKEOVER_UNKNOWN:
             began = time.monotonic()  # Time without a network address must not use up the timeout.
-        elif time.monotonic() - began > no_answer_timeout:
+        elif time.monotonic() - began > no_answer_timeout and are_fenced(others):
             return
         if reason != last_reason:
             print(f"waiting: {reason}", flush=True)
@@ -146,7 +159,7 @@ def main(argv: list[str] | None = None) -> None:
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     if (args.others or args.shared_etcd) and (DATA / "PG_VERSION").exists():
         cluster = ClusterAddresses(args.scope, args.peers, args.store, args.others)
-        wait_until_safe(lambda: find_start_blocker(cluster), args.unheard)
+        wait_until_safe(lambda: find_start_blocker(cluster), args.unheard, args.others)
     if not STARTED_MARKER.exists():  # this user cannot touch a marker that root created
         STARTED_MARKER.touch()
     signal.signal(signal.SIGHUP, signal.SIG_DFL)

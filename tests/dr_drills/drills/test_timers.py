@@ -13,7 +13,15 @@ from topology.load import load_cloud
 from topology.model import Drill
 
 ODD = UnitEnvironment(Path("/opt/a b/govcloud"), "operator", Path("/srv"), {"GOVCLOUD_HOME": "/srv/$HOME of mine"})
-LOSING = {"both-active-lost", "city-failover", "failback", "forced-failover", "survivor-alone", "takeover"}
+LOSING = {
+    "both-active-lost",
+    "city-failover",
+    "failback",
+    "forced-failback",
+    "forced-failover",
+    "survivor-alone",
+    "takeover",
+}
 
 
 def test_units_escape_special_characters_in_paths() -> None:

@@ -83,7 +83,8 @@ class ThreeSiteState:
         """Return whether a database may start after a power loss, because no other cluster can have taken over."""
         if site == DR:
             city = [s for s in CITY if self.linked(DR, s) and self.runs(s)]
-            return self.dr_follows or not city or self.city_follows
+            is_fencing = all((DR, s) in self.fences for s in CITY)
+            return self.dr_follows or (self.city_follows if city else is_fencing)
         other = next(s for s in CITY if s != site)
         if self.linked(site, other) and self.runs(other):
             return True
@@ -107,7 +108,8 @@ class ThreeSiteState:
     def ear(self, observer: str) -> str:
         """Return the site whose etcd member an observer queries: its own, or for the operator one with a quorum."""
         near = [site for site in SITES if self.linked(observer, site) and self.quorum(site)]
-        return max(near, key=self.store_of, default=CITY[0]) if observer == OPERATOR else observer
+        reached = next((site for site in SITES if self.linked(observer, site)), CITY[0])
+        return max(near, key=self.store_of, default=reached) if observer == OPERATOR else observer
 
     def primary_of_city(self) -> str:
         """Return the active site that is primary with a valid lease, or NO_SITE."""
@@ -167,6 +169,7 @@ class ThreeSiteState:
                 yield f"starts-{site}", replace(self, booted=self.booted - {site})
         for site in CITY:
             yield from self._city_events(site)
+        yield from self._expiries()
         if self.dr_follows and self.runs(DR) and not self.dr_leads:
             leader = self.primary_of_city()
             if leader and self.linked(leader, DR) and self.log(DR) != self.log(leader):
@@ -175,6 +178,15 @@ class ThreeSiteState:
             for site in CITY:
                 if self.runs(site) and self.linked(site, DR) and self.log(site) != self.log(DR):
                     yield f"city-streams-{site}", self.rewind_to_dr(site)
+
+    def _expiries(self) -> Iterator[tuple[str, Self]]:
+        """Yield the expiry of each lease that its holder does not renew, even if no standby waits for it."""
+        for number, store in enumerate(self.stores):
+            is_running = any(self.store_of(site) == number and self.quorum(site) for site in SITES)
+            holder = store.lease
+            is_renewed = holder in self.minds or (self.runs(holder) and self.quorum(holder))
+            if is_running and holder != NO_SITE and not is_renewed:
+                yield f"expires-{holder}", self.with_store(number, replace(store, lease=NO_SITE))
 
     def _city_events(self, site: str) -> Iterator[tuple[str, Self]]:
         if not self.runs(site):
@@ -192,7 +204,7 @@ class ThreeSiteState:
             yield f"expires-{holder}", self.with_store(number, replace(store, lease=NO_SITE))
         if holder == site and site not in self.minds and not self.city_follows:
             yield f"resumes-{site}", replace(self, minds=self.minds | {site}).waiting_for(site, store.copies)
-        if holder == NO_SITE and (site in store.copies or site == store.last):
+        if holder == NO_SITE and (site in store.copies or site == store.last or self.city_follows):
             yield f"elects-{site}", self._elected(site, number, store)
         if holder == site and site in self.minds:
             yield from self._copies(site, number, store)

@@ -263,6 +263,7 @@ def test_takeover_and_take_back_return_to_three_members() -> None:
         (PlanKind.CITY_FAILOVER, "prove-off"),
         (PlanKind.TAKEOVER, "prove-off"),
         (PlanKind.CITY_SWITCHOVER, "city-steps-down"),
+        (PlanKind.FORCED_FAILBACK, "stop-dr"),
     ],
 )
 def test_plan_without_its_safety_step_causes_split_brain(

@@ -13,6 +13,7 @@ from tests.topology.planning.walks import (
     CASES,
     follow_plan,
     miss_promotion,
+    move_to_dr,
     perform_step,
     prepare_state,
     random_walk,
@@ -73,6 +74,7 @@ STATES = {
     ),
     "majority-lost": (disconnect("a", DR), PlanKind.TAKEOVER),
     "newest-lost": (miss_promotion(), PlanKind.FORCED_FAILOVER),
+    "city-stepped-down": (replace(move_to_dr(), cut=frozenset({DR})), PlanKind.FORCED_FAILBACK),
     "nobody-answers": (disconnect(*SITES), None),
     "dr-leads-alone": (state_after_plan(PlanKind.CITY_FAILOVER, CITY_LOST, disconnect("a", "b")), None),
     "dr-leads": (

@@ -17,7 +17,7 @@ from topology.planning.cluster_state import (
     Tristate,
     to_tristate,
 )
-from topology.planning.steps import PlanContext, PlanStep
+from topology.planning.steps import PlanContext, PlanStep, StepAction
 
 
 class SimulatedCloud(ThreeSiteState):
@@ -32,6 +32,7 @@ class SimulatedCloud(ThreeSiteState):
         has_quorum = self.quorum(observer) and (number == NEW or len(self.stores[number].members) > 1)
         store = self.stores[number]
         forced = self._forced()
+        recorded = store.copies if has_quorum else store.copies | {store.last}
         is_vacant = has_quorum and store.lease == NO_SITE and not self.city_follows
         return ClusterState(
             sites={site: self._site(site, reachable) for site in SITES},
@@ -39,11 +40,11 @@ class SimulatedCloud(ThreeSiteState):
             city=CITY,
             dr=DR,
             holder=store.lease if has_quorum else UNKNOWN_SITE,
-            copies=store.copies if has_quorum or observer not in self.wiped else None,
+            copies=recorded if has_quorum or observer not in self.wiped else None,
             quorum=to_tristate(has_quorum),
             members={site: self._member(site, store) if has_quorum else EtcdMemberState.UNKNOWN for site in SITES},
             one_store=to_tristate(self._one_store() if all(reachable.values()) else None),
-            forced=forced if forced and reachable[forced] else NO_SITE,
+            forced=forced if forced and has_quorum and reachable[forced] else NO_SITE,
             follows={
                 ClusterSide.CITY: to_tristate(self.city_follows if any(reachable[s] for s in CITY) else None),
                 ClusterSide.DR: to_tristate(self.dr_follows if reachable[DR] else None),
@@ -110,7 +111,9 @@ class SimulatedCloud(ThreeSiteState):
         return self.log(source)[: len(self.log(site))] == self.log(site)
 
     def _complete(self, site: str, reachable: dict[str, bool]) -> Tristate:
-        others = CITY if site == DR else (DR,)
+        """Compare a site with the leader of the other cluster, as the real observer does."""
+        leader = self.stores[self.store_of(self.ear(OPERATOR))].lease
+        others = (DR,) if site != DR else (leader,) if self.city_follows and leader else CITY
         if not all(reachable[other] for other in others):
             return Tristate.UNKNOWN
         return to_tristate(all(set(self.log(other)) <= set(self.log(site)) for other in others))
@@ -118,7 +121,8 @@ class SimulatedCloud(ThreeSiteState):
     # Effects of plan steps
     def act(self, step: PlanStep, context: PlanContext, observer: str) -> SimulatedCloud:
         """Return the state after a step, performed as far as the observer's connectivity allows."""
-        return getattr(self, f"_{step.rule.action.name.lower()}")(step.target, context, self.ear(observer))  # type: ignore[no-any-return]  # every action returns a Truth
+        seat = observer if step.rule.action is StepAction.FENCE else self.ear(observer)
+        return getattr(self, f"_{step.rule.action.name.lower()}")(step.target, context, seat)  # type: ignore[no-any-return]  # every action returns a Truth
 
     def _fence(self, site: str, _context: PlanContext, observer: str) -> SimulatedCloud:
         return replace(self, fences=self.fences | {(o, site) for o in SITES if o != site and self.linked(observer, o)})
@@ -156,7 +160,9 @@ class SimulatedCloud(ThreeSiteState):
         )
         return replace(moved.waiting_for(to, frozenset()), wrote_last=False)
 
-    def _force_promotion(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+    def _force_promotion(self, to: str, context: PlanContext, observer: str) -> SimulatedCloud:
+        if to == DR:
+            return self._promote_dr(to, context, observer)
         number = self.store_of(to)
         if not (self.quorum(to) and self.runs(to) and self.stores[number].lease == NO_SITE):
             return self
@@ -166,8 +172,8 @@ class SimulatedCloud(ThreeSiteState):
         return self
 
     def _force_store(self, to: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
-        old = self.stores[OLD]
-        view = tuple((site, NEW if site == to else number) for site, number in self.view)
+        old = self.stores[self.store_of(to)]
+        view = tuple((site, NEW if site == to else OLD) for site in SITES)
         return replace(self, view=view, counted=False).with_store(NEW, replace(old, members=frozenset({to})))
 
     def _wipe_member(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
@@ -247,8 +253,19 @@ class SimulatedCloud(ThreeSiteState):
             to, frozenset()
         )
 
-    def _route(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
-        return replace(self, route=ClusterSide.DR if self.dr_leads else ClusterSide.CITY)
+    def _force_city(self, to: str, context: PlanContext, observer: str) -> SimulatedCloud:
+        """Promote the city. A DR database that runs as a primary is not asked, so only the guards stop a split-brain."""
+        if not self.runs(to):
+            return self
+        return replace(replace(self, dr_leads=False)._promote_city(to, context, observer), dr_leads=self.dr_leads)
+
+    def _attach_dr(self, site: str, context: PlanContext, observer: str) -> SimulatedCloud:
+        if not self.linked(OPERATOR, site):
+            return self
+        return replace(self, dr_leads=False, dr_follows=True)._start(site, context, observer)
+
+    def _route(self, _site: str, context: PlanContext, _observer: str) -> SimulatedCloud:
+        return replace(self, route=ClusterSide.DR if context.to == DR else ClusterSide.CITY)
 
     def _await_copy(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return self

@@ -22,6 +22,8 @@ CASES: dict[PlanKind, tuple[tuple[PlanContext, tuple[str, ...]], ...]] = {
     PlanKind.CITY_FAILOVER: ((PlanContext(CITY, DR), (DR,)),),
     PlanKind.CITY_SWITCHOVER: ((PlanContext((), DR), (DR, "a")),),
     PlanKind.FAILBACK: ((PlanContext(CITY, "a"), (DR, "a")), (PlanContext(CITY, "b"), (DR, "b"))),
+    PlanKind.FORCED_FAILBACK: ((PlanContext((DR,), "a"), CITY),),
+    PlanKind.FINISH_FAILBACK: ((PlanContext((), "a"), (DR, "a")),),
 }
 MAX_SETTLE_EVENTS = 12
 
@@ -85,6 +87,7 @@ PRECEDING_PLANS: dict[PlanKind, tuple[PlanKind, ...]] = {
     PlanKind.REPROTECT: (PlanKind.FAILOVER,),
     PlanKind.TAKE_BACK: (PlanKind.TAKEOVER,),
     PlanKind.FAILBACK: (PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER),
+    PlanKind.FINISH_FAILBACK: (PlanKind.FORCED_FAILBACK,),
 }
 
 
@@ -94,9 +97,19 @@ def miss_promotion() -> SimulatedCloud:
     return settle(replace(promoted.without_power("b"), cut=frozenset()), [])
 
 
+def move_to_dr() -> SimulatedCloud:
+    """Return the state after a planned switchover to the DR site."""
+    truth = settle(SimulatedCloud().write("a"), [])
+    plan = build_plan(PlanKind.CITY_SWITCHOVER, truth.observe(DR), PlanContext((), DR))
+    assert isinstance(plan, Plan), plan
+    return run_plan(truth, plan, DR, [])
+
+
 def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history: list[str]) -> SimulatedCloud:
     """Return a state in which the plan has work to do, running its preceding plan first if it has one."""
     truth = miss_promotion() if kind is PlanKind.FORCED_FAILOVER else settle(SimulatedCloud(), history)
+    if kind in {PlanKind.FORCED_FAILBACK, PlanKind.FINISH_FAILBACK}:
+        truth = replace(move_to_dr().write(DR), cut=frozenset({DR}))
     if kind is PlanKind.RESTART:
         truth = replace(truth.write("a"), stopped=frozenset(CITY), minds=frozenset())
     if kind is PlanKind.FAILOVER_BY_LEASE and random.random() < 0.5:
@@ -104,9 +117,7 @@ def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history:
     if kind not in PRECEDING_PLANS:
         return random_walk(truth, random, history, faults=random.randrange(3))
     first = random.choice(PRECEDING_PLANS[kind])
-    earlier = next(
-        c for c, _ in CASES[first] if first in {PlanKind.CITY_FAILOVER, PlanKind.CITY_SWITCHOVER} or c == context
-    )
+    earlier = next(c for c, _ in CASES[first] if len(CASES[first]) == 1 or c == context)
     if first is not PlanKind.CITY_SWITCHOVER:
         truth = replace(truth.write("a") if random.random() < 0.7 else truth, cut=frozenset(earlier.lost))
     truth, _ = follow_plan(truth, first, earlier, earlier.to, random, history)

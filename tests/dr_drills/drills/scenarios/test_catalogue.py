@@ -24,7 +24,7 @@ from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode
 
 RECOVERY_SCENARIOS = {
     *("city-failover", "failback", "failover", "reprotect", "restart", "take-back", "takeover", "serve-alone"),
-    *("switchover", "city-switchover", "forced-failover"),
+    *("switchover", "city-switchover", "forced-failover", "forced-failback", "finish-failback"),
 }
 """They carry out one plan by itself, are run by hand, and most cannot be foreseen where all is well."""
 ISSUED = {
