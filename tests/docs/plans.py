@@ -90,7 +90,13 @@ def list_transitions() -> tuple[StateTransition, ...]:
     transitions = (edge for sequence in SEQUENCES for edge in _simulate_sequence(sequence))
     return tuple(
         dict.fromkeys(
-            (*transitions, *_simulate_abandoned_takeover(), *_simulate_forced_failover(), *_simulate_forced_failback())
+            (
+                *transitions,
+                *_simulate_abandoned_takeover(),
+                *_simulate_forced_failover(),
+                *_simulate_forced_failback(),
+                *_simulate_serving_alone(),
+            )
         )
     )
 
@@ -124,6 +130,17 @@ def _simulate_forced_failback() -> Iterator[StateTransition]:
     yield _build_transition(promoted, healed := simulate_healing(promoted), "lost sites return")
     final, steps = simulate_plan(PlanKind.FINISH_FAILBACK, healed, PlanContext((), A))
     yield _build_transition(healed, final, str(PlanKind.FINISH_FAILBACK), steps)
+    yield _build_transition(final, build_healthy_state(), "B catches up")
+
+
+def _simulate_serving_alone() -> Iterator[StateTransition]:
+    """Yield the transitions in which a strict primary loses its standby, and stops waiting for the DR site."""
+    healthy = replace(build_healthy_state(), needs_partner=True)
+    failed = replace(healthy.with_site(B, reached=Tristate.NO), copies=frozenset())
+    yield _build_transition(healthy, failed, "B lost")
+    alone, steps = simulate_plan(PlanKind.SERVE_ALONE, failed, PlanContext((), A))
+    yield _build_transition(failed, alone, str(PlanKind.SERVE_ALONE), steps)
+    yield _build_transition(alone, healthy, "lost sites return")
 
 
 def _simulate_sequence(sequence: RecoverySequence) -> Iterator[StateTransition]:

@@ -60,6 +60,7 @@ class ThreeSiteState:
     saved: frozenset[int] = frozenset()
     discarded: frozenset[int] = frozenset()
     counted: bool = False
+    needs_partner: bool = False
     prepared: str = NO_SITE
     touched: frozenset[str] = field(default=frozenset())
 
@@ -124,11 +125,13 @@ class ThreeSiteState:
         if not self.runs(site):
             return False
         if site == DR:
-            return self.dr_leads
+            has_partner = self.city_follows and any(self.runs(s) and self.linked(DR, s) for s in CITY)
+            return self.dr_leads and (has_partner or not self.needs_partner)
         if site not in self.minds or self.city_follows:
             return False
-        waits = dict(self.names)[site]
-        return not waits or any(self._replicates(site, standby) for standby in waits)
+        if waits := dict(self.names)[site]:
+            return any(self._replicates(site, standby) for standby in waits)
+        return not self.needs_partner or (self.dr_follows and self.runs(DR) and self.linked(site, DR))
 
     def _replicates(self, leader: str, standby: str) -> bool:
         follows = standby not in self.minds and self.runs(standby) and self.linked(leader, standby)

@@ -11,7 +11,7 @@ from dr_drills.drills.decisions import DECISION_POLICIES
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
 from tests.topology.planning.test_recovery import HEALTHY, STATES, disconnect, restore_sites, state_after_plan
 from tests.topology.planning.truth import SimulatedCloud
-from tests.topology.planning.walks import move_to_dr, perform_step, settle
+from tests.topology.planning.walks import lose_partners, move_to_dr, perform_step, settle
 from topology.planning import recovery
 from topology.planning.cluster_state import ClusterSide, ClusterState, Tristate
 from topology.planning.plan import build_plan
@@ -36,6 +36,7 @@ RECOVERIES = [
     (PlanKind.RESTART, PlanContext(SITES, "a"), replace(HEALTHY, stopped=frozenset(CITY), minds=frozenset())),
     (PlanKind.CITY_FAILOVER, PlanContext(CITY, DR), disconnect(*CITY)),
     (PlanKind.FAILBACK, PlanContext(CITY, "a"), STATES["dr-leads"][0]),
+    (PlanKind.SERVE_ALONE, PlanContext((), "a"), lose_partners()),
     (PlanKind.FORCED_FAILBACK, PlanContext((DR,), "a"), STATES["city-stepped-down"][0]),
     (PlanKind.FINISH_FAILBACK, PlanContext((), "a"), restore_sites(FORCED_BACK)),
 ]
@@ -67,6 +68,8 @@ def run_recover(truth: SimulatedCloud, history: list[str]) -> SimulatedCloud:
     for _ in range(5):
         state = (truth := settle(truth, history)).observe(OPERATOR)
         diagnosis = diagnose_service(state)
+        if not (diagnosis.plan or is_served(truth)):  # as `recover --alone` does
+            diagnosis = recovery.plan_serving_alone(diagnosis, state)
         history.append(f"[{diagnosis.situation}]")
         if not (offered := diagnosis.plan):
             break
@@ -92,9 +95,13 @@ def is_last_copy(truth: SimulatedCloud, site: str) -> bool:
     return bool(site) and (is_survivor or not any(truth.runs(other) for other in SITES if other != site))
 
 
-def list_strandings(kind: PlanKind, context: PlanContext, start: SimulatedCloud) -> Iterator[tuple[str, str, str]]:
+def list_strandings(
+    kind: PlanKind, context: PlanContext, start: SimulatedCloud, *, is_strict: bool = False
+) -> Iterator[tuple[str, str, str]]:
     """Yield the step, lost site and last diagnosis of each case without service. All must heal when the site returns."""
-    for step, truth in list_interruptions(kind, context, start):
+    is_waived = kind in {PlanKind.TAKE_BACK, PlanKind.FAILBACK} and (kind, context, start) not in PLANNED
+    first = replace(start, needs_partner=True) if is_strict and not is_waived else start
+    for step, truth in list_interruptions(kind, context, first):
         whole = replace(truth, cut=frozenset(), up=frozenset(SITES))
         losses = [(site, replace(whole, cut=frozenset({site}))) for site in SITES]
         for site, lost in (("", whole), *losses, *((site, whole.without_power(site)) for site in SITES)):
@@ -114,12 +121,13 @@ def test_every_plan_is_enumerated() -> None:
     assert {kind for kind, _, _ in (*PLANNED, *RECOVERIES)} == set(PlanKind)
 
 
+@pytest.mark.parametrize("is_strict", [False, True])
 @pytest.mark.parametrize(("kind", "context", "start"), PLANNED + RECOVERIES, ids=lambda one: getattr(one, "value", ""))
 def test_interrupted_plan_leaves_a_way_to_restore_service(
-    kind: PlanKind, context: PlanContext, start: SimulatedCloud
+    kind: PlanKind, context: PlanContext, start: SimulatedCloud, *, is_strict: bool
 ) -> None:
     """The site is cut off or loses power, and stays away until the service is restored."""
-    assert list(dict.fromkeys(list_strandings(kind, context, start))) == []
+    assert list(dict.fromkeys(list_strandings(kind, context, start, is_strict=is_strict))) == []
 
 
 def test_without_the_forced_failback_a_switchover_strands_the_cloud(monkeypatch: pytest.MonkeyPatch) -> None:

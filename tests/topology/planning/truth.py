@@ -53,6 +53,7 @@ class SimulatedCloud(ThreeSiteState):
             saved=to_tristate(True if self.counted or self.city_follows or self.dr_follows else None),
             lost_saved=to_tristate(self.counted or None),
             prepared=self.prepared,
+            needs_partner=self.needs_partner,
             route=self.route,
             writes=to_tristate(self.wrote_last),
             outdated=frozenset(CITY) - store.copies - {store.last} if is_vacant else frozenset(),
@@ -192,13 +193,16 @@ class SimulatedCloud(ThreeSiteState):
         started = replace(self, stopped=self.stopped - {site}, touched=self.touched - {site})
         return replace(started, booted=self.booted - {site})
 
-    def _promote_dr(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+    def _promote_dr(self, _site: str, context: PlanContext, _observer: str) -> SimulatedCloud:
         """Promote the DR site, accepting the loss of the writes that only the city has."""
         if not self.runs(DR):
             return self
         lost = self.acked - set(self.log(DR))
         promoted = replace(self, dr_leads=True, dr_follows=False, excused=self.excused | lost, compared=False)
-        return replace(promoted, wrote_last=False, counted=False)
+        return replace(promoted, wrote_last=False, counted=False, needs_partner=self.needs_partner and not context.lost)
+
+    def _serve_alone(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+        return replace(self, needs_partner=False)
 
     def _compare_forks(self, _site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
         return replace(self, compared=True)
@@ -257,7 +261,9 @@ class SimulatedCloud(ThreeSiteState):
         """Promote the city. A DR database that runs as a primary is not asked, so only the guards stop a split-brain."""
         if not self.runs(to):
             return self
-        return replace(replace(self, dr_leads=False)._promote_city(to, context, observer), dr_leads=self.dr_leads)
+        excused = self.excused | (self.acked - set(self.log(to)))
+        promoted = replace(self, dr_leads=False, excused=excused)._promote_city(to, context, observer)
+        return replace(promoted, dr_leads=self.dr_leads, needs_partner=self.needs_partner and all(map(self.runs, CITY)))
 
     def _attach_dr(self, site: str, context: PlanContext, observer: str) -> SimulatedCloud:
         if not self.linked(OPERATOR, site):

@@ -22,6 +22,7 @@ CASES: dict[PlanKind, tuple[tuple[PlanContext, tuple[str, ...]], ...]] = {
     PlanKind.CITY_FAILOVER: ((PlanContext(CITY, DR), (DR,)),),
     PlanKind.CITY_SWITCHOVER: ((PlanContext((), DR), (DR, "a")),),
     PlanKind.FAILBACK: ((PlanContext(CITY, "a"), (DR, "a")), (PlanContext(CITY, "b"), (DR, "b"))),
+    PlanKind.SERVE_ALONE: ((PlanContext((), "a"), ("a",)),),
     PlanKind.FORCED_FAILBACK: ((PlanContext((DR,), "a"), CITY),),
     PlanKind.FINISH_FAILBACK: ((PlanContext((), "a"), (DR, "a")),),
 }
@@ -97,6 +98,11 @@ def miss_promotion() -> SimulatedCloud:
     return settle(replace(promoted.without_power("b"), cut=frozenset()), [])
 
 
+def lose_partners() -> SimulatedCloud:
+    """Return the state in which commits at a wait for a second site, whose databases are both stopped."""
+    return settle(SimulatedCloud(needs_partner=True, stopped=frozenset({"b", DR}), wrote_last=False), [])
+
+
 def move_to_dr() -> SimulatedCloud:
     """Return the state after a planned switchover to the DR site."""
     truth = settle(SimulatedCloud().write("a"), [])
@@ -110,6 +116,8 @@ def prepare_state(kind: PlanKind, context: PlanContext, random: Random, history:
     truth = miss_promotion() if kind is PlanKind.FORCED_FAILOVER else settle(SimulatedCloud(), history)
     if kind in {PlanKind.FORCED_FAILBACK, PlanKind.FINISH_FAILBACK}:
         truth = replace(move_to_dr().write(DR), cut=frozenset({DR}))
+    if kind is PlanKind.SERVE_ALONE:
+        truth = lose_partners()
     if kind is PlanKind.RESTART:
         truth = replace(truth.write("a"), stopped=frozenset(CITY), minds=frozenset())
     if kind is PlanKind.FAILOVER_BY_LEASE and random.random() < 0.5:
