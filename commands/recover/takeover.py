@@ -32,7 +32,7 @@ class LockTakeover:
         self._console, self._inspector, self._options, self._refusals = console, inspector, options, 0
 
     def resolve(self, refusal: GateRefused, diagnosis: CloudDiagnosis) -> None:
-        """Return when the cloud should be diagnosed again. Raises `refusal` if the other command is to go on."""
+        """Return when the cloud should be diagnosed again. Raises `refusal` if the other command is to continue."""
         from stacks.rollout.recovery_lock import take_over_cloud_lock
 
         self._refusals += 1

@@ -179,7 +179,7 @@ def force_city(tools: ActionTools, state: ClusterState, context: PlanContext, st
         move_standby_leader(tools, state, context, step)
     member = _pick_responding_member(tools, city)
     newest = max(state.rank_copy(site)[0] for site in state.city)
-    # While the other active site has a standby, commits go on waiting for a second site.
+    # While the other active site has a standby, commits keep waiting for a second site.
     waiver = {} if sum(map(state.has_promotable_copy, state.city)) > 1 else {WAIVER: True}
     change = {"standby_cluster": None, "reserved_timeline": newest + RESERVED_TIMELINES, **waiver}
     send_patroni_request(tools, member, "PATCH", "/config", change, API_TIMEOUT_S)

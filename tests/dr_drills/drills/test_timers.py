@@ -19,6 +19,7 @@ LOSING = {
     "failback",
     "forced-failback",
     "forced-failover",
+    "serve-alone",
     "survivor-alone",
     "takeover",
 }
