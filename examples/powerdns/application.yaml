@@ -8,7 +8,7 @@ program:
   packages: [pdns-server, pdns-backend-pgsql, postgresql-client]
   files: files
   user: pdns
-  units: [pdns.service]
+  units: [pdns.service, pdns-filter.service]
   hooks:
     migrate: {command: [/opt/powerdns/migrate]}
 probe:

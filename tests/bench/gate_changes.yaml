@@ -105,8 +105,8 @@
   why: Harmless maintenance
   edits:
   - file: mycity.yaml
-    old: "units: [pdns.service]\n"
-    new: "units: [pdns.service]\n          jobs: {analyze: {schedule: \"05:30\", command: [/opt/powerdns/analyze]}}\n"
+    old: "units: [pdns.service, pdns-filter.service]\n"
+    new: "units: [pdns.service, pdns-filter.service]\n          jobs: {analyze: {schedule: \"05:30\", command: [/opt/powerdns/analyze]}}\n"
   - file: apps/domains/opt/powerdns/analyze
     new: "#!/bin/sh\nset -eu\n. /etc/powerdns/database.env\nexec psql --dbname \"$DATABASE_URL\" -c \"ANALYZE records\"\n"
 - name: add-index

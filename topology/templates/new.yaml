@@ -175,7 +175,7 @@ departments:
           packages: [pdns-server, pdns-backend-pgsql, postgresql-client]
           files: @PROGRAM@
           user: pdns
-          units: [pdns.service]
+          units: [pdns.service, pdns-filter.service]
           hooks:
             migrate: {command: [/opt/powerdns/migrate]}
         probe:
