@@ -158,6 +158,7 @@ def deploy(
     retire_data: m.RetireData = [],
 ) -> int:
     from commands.deploy.plays import create_play_terminal
+    from commands.deploy.renewal_timer import install_renewal_timer
     from commands.deploy.tables import print_deployment
     from commands.drill.run import warn_active_faults
     from operations.deploy import HostOptions
@@ -172,7 +173,10 @@ def deploy(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
     )
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
-    return print_deployment(console, run(path, options, hosts, create_play_terminal(console)), path)
+    report = run(path, options, hosts, create_play_terminal(console))
+    if report.configure and report.configure.hosts and not (report.exit_code or site or department or limit):
+        install_renewal_timer(console, path)
+    return print_deployment(console, report, path)
 
 
 @command(app, "status")
@@ -323,13 +327,15 @@ def drift(console: Console, path: o.Topology, site: o.Sites = [], parallel: o.Pa
 def destroy(
     console: Console, path: o.NamedTopology, site: o.Sites = [], yes: o.Yes = False, parallel: o.Parallel = 4
 ) -> int:
+    from commands.deploy.renewal_timer import remove_renewal_timer
     from commands.tables import run_tables
     from stacks.rollout.destroy import destroy as run
     from stacks.rollout.options import RunOptions
 
-    return console.print_report(
-        run(path, RunOptions(tuple(site), parallel=parallel, yes=yes), create_terminal(console)), run_tables
-    )
+    report = run(path, RunOptions(tuple(site), parallel=parallel, yes=yes), create_terminal(console))
+    if not (report.exit_code or site):
+        remove_renewal_timer(path)
+    return console.print_report(report, run_tables)
 
 
 @command(app, "join")

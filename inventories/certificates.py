@@ -15,9 +15,12 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 CA_DAYS = 3650
-HOST_DAYS = 180
-RENEW_DAYS = 60
-"""A host certificate is reissued when it expires in fewer than this many days."""
+HOST_DAYS = 550
+RENEW_DAYS = 430
+"""A host certificate is reissued when it expires in fewer than this many days.
+
+Only the controller has the CA's key, so a cloud must outlast a year in which no command runs, and then the alert.
+"""
 NO_ETCD = "no-etcd.invalid"
 """A dummy DNS name added to the certificates of hosts that must not access etcd; etcd's CA rejects this name."""
 _BACKDATE = timedelta(days=1)

@@ -13,7 +13,7 @@ from datetime import datetime
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.application_secrets import is_application_secret
-from inventories.certificates import create_ca, days_left
+from inventories.certificates import RENEW_DAYS, create_ca, days_left
 from inventories.credentials import (
     BACKUP_PASSPHRASE_NAME,
     CloudSecrets,
@@ -27,7 +27,7 @@ from inventories.ssh_keys import generate_ssh_key
 from stacks.passwords import generate_password
 
 SECRET_KINDS = ("certificates", "authority", "passwords", "ssh-key")
-ANNOUNCE_DAYS, SWITCH_DAYS = 365, 90
+ANNOUNCE_DAYS, SWITCH_DAYS = 730, RENEW_DAYS
 """How many days before the CA expires hosts start to trust a new CA (announce), and start to use it (switch)."""
 
 

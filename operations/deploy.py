@@ -39,12 +39,6 @@ if TYPE_CHECKING:
             """Show the result of creating the OpenStack resources, before the hosts are configured."""
 
 
-_RENEWAL_HINT = Text(
-    "certificates expire within 180 days; `govcloud timers PATH` writes a timer that renews them",
-    "证书将在 180 天内到期；`govcloud timers PATH` 可生成自动续期的定时器",
-)
-
-
 @dataclass(frozen=True)
 class DeployReport:
     """The results of the deployment phases; None for a phase that did not run."""
@@ -157,8 +151,6 @@ def _run_phases(maintenance: Maintenance, build: RunOptions, hosts: HostOptions)
         if isinstance(error, Interrupted) or not (built.messages or report.configure):
             raise
         return replace(report, halt_error=error)
-    if configured.plays:
-        terminal.note(_RENEWAL_HINT)
     if build.until == "configure" or any(phase and phase.exit_code for phase in (report.reimage, report.patch)):
         return report
     return replace(report, verify=run_smoke_tests(path, terminal))

@@ -34,6 +34,8 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 # A command without a path must not reach the developer's own cloud.
 os.environ.pop("GOVCLOUD_TOPOLOGY", None)
+# A deployment to mock sites must not install a timer on this machine.
+os.environ["GOVCLOUD_RENEWAL_TIMER"] = "off"
 
 # What tests/tools.sh has unpacked.
 os.environ["PATH"] += os.pathsep + str(Path(sys.prefix, "tools"))

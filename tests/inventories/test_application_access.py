@@ -163,7 +163,7 @@ def test_own_certificate_reaches_the_applications_hosts(loaded: LoadedInventory)
 def test_unsuitable_certificate_is_refused_with_its_reason(loaded: LoadedInventory) -> None:
     """None of these would work for a client."""
     other = issue_certificate(PUBLIC_CA, "tracker.example.org", ["*.org"], NOW)
-    expired = issue_certificate(PUBLIC_CA, "own", ["tracker.example.org"], NOW - timedelta(days=400))
+    expired = issue_certificate(PUBLIC_CA, "own", ["tracker.example.org"], NOW - timedelta(days=600))
     cases = {
         "certificate-unreadable": ("roads-tracker", PUBLIC_CA.certificate + OWN.certificate, OWN.key),
         "certificate-key-unusable": ("roads-tracker", OWN.certificate, "not a key"),

@@ -9,7 +9,15 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from inventories.ansible import mark_unsafe
-from inventories.certificates import HOST_DAYS, create_ca, days_left, is_signed_by, issue_certificate, read_alt_names
+from inventories.certificates import (
+    HOST_DAYS,
+    RENEW_DAYS,
+    create_ca,
+    days_left,
+    is_signed_by,
+    issue_certificate,
+    read_alt_names,
+)
 from inventories.credentials import (
     BACKUP_PASSPHRASE_NAME,
     DATABASE_ACCOUNTS,
@@ -66,9 +74,9 @@ def test_host_certificate_allows_server_and_client_use() -> None:
 
 
 def test_refresh_replaces_certificates_that_expire_soon() -> None:
-    """They are replaced sixty days before expiry; the passwords and the CA are kept."""
+    """They are replaced while they have over a year left; the passwords and the CA are kept."""
     first = fresh()
-    later = refresh_secrets(HOSTS, first, NOW + timedelta(days=HOST_DAYS - 59))
+    later = refresh_secrets(HOSTS, first, NOW + timedelta(days=HOST_DAYS - RENEW_DAYS + 1))
 
     assert later.passwords == first.passwords
     assert later.authority == first.authority

@@ -66,13 +66,24 @@ def test_second_rotation_is_refused_while_one_is_in_progress():
 
 
 def test_expiring_ca_is_replaced_in_time():
-    """The new CA is announced a year before expiry and is urgent three months before; an expired CA is replaced."""
-    days = {day: NOW + timedelta(days=day) for day in (3200, 3300, 3600, 3700)}
+    """The new CA is announced two years before expiry and is urgent 430 days before; an expired CA is replaced."""
+    days = {day: NOW + timedelta(days=day) for day in (2900, 3000, 3300, 3700)}
     states = {day: renew_expiring(HOSTS, fresh(), now) for day, now in days.items()}
 
-    assert (states[3200].renewal, states[3300].renewal.stage) == (None, RenewalStage.ANNOUNCE)
-    assert [is_renewal_urgent(states[day], days[day]) for day in (3300, 3600)] == [False, True]
+    assert (states[2900].renewal, states[3000].renewal.stage) == (None, RenewalStage.ANNOUNCE)
+    assert [is_renewal_urgent(states[day], days[day]) for day in (3000, 3300)] == [False, True]
     assert days_left(states[3700].authority.certificate, days[3700]) > 3000
+
+
+def test_a_renewal_on_any_day_lasts_through_a_year_without_commands():
+    """A month must remain after that year, for the alert. The days cover the replacement of the CA."""
+    secrets = fresh()
+    for day in range(0, 3800, 37):
+        now = NOW + timedelta(days=day)
+        secrets = renew_expiring(HOSTS, secrets, now)
+        while secrets.renewal and (is_renewal_urgent(secrets, now) or secrets.renewal.stage is RenewalStage.RETIRE):
+            secrets = advance_renewal(HOSTS, secrets, now)
+        assert min(days_left(pair.certificate, now) for pair in (secrets.authority, *secrets.hosts.values())) > 395
 
 
 def test_nova_key_is_revoked_only_in_the_last_stage():

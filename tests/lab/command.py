@@ -96,6 +96,7 @@ class Govcloud:
         self.environ = {
             **{key: value for key, value in os.environ.items() if not key.startswith(("OS_", "GOVCLOUD", "PULUMI"))},
             "GOVCLOUD_HOME": str(home),
+            "GOVCLOUD_RENEWAL_TIMER": "off",
             "OS_CLIENT_CONFIG_FILE": str(clouds_file),
             "LC_ALL": "C.UTF-8",
             **environ,

@@ -14,6 +14,7 @@ from govcloud.parallel import NoAnswer
 from health.probes import etcd
 from health.probes.database import DatabaseLogin, query_row
 from health.probes.http_client import ProbeClient
+from inventories.certificates import RENEW_DAYS
 from tests.lab import test_restore
 from tests.lab.serve.deployed_city import DeployedCity, deployed
 from tests.lab.serve.on_call import OnCallOperator
@@ -270,12 +271,12 @@ DRILLS = (
 def end_of_month(city: YearCity, month: int) -> None:
     if month % 2:
         aged = city.age_certificates(61)
-        with city.used(f"the timer's renewal, {sum(days < 60 for days in aged)} certificates due"):
+        with city.used(f"the timer's renewal, {sum(days < RENEW_DAYS for days in aged)} certificates due"):
             city.run_timer()
         hosts = city.status()["things"]["upkeep"]["upkeep"]["facts"].values()
         left = [min(one["certificate_days"].values()) for one in hosts]
         print(f"  days left: {min(aged)} to {max(aged)} before, {min(left)} to {max(left)} on the hosts")
-        assert min(left) >= 59
+        assert min(left) >= RENEW_DAYS - 1
     else:
         assert city.run_timer()["verify"] is None, "nothing was due"
     for scenario in DRILLS[month % 2]:
