@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
@@ -131,7 +131,14 @@ def _format_restore_point(after: float | None) -> str:
     return "-" if after is None else format_utc(datetime.fromtimestamp(after + 1, UTC))
 
 
-def restore_to_time(console: Console, service: RestoreService, request: RestoreRequest, *, yes: bool) -> int:
+def restore_to_time(
+    console: Console,
+    service: RestoreService,
+    request: RestoreRequest,
+    *,
+    yes: bool,
+    finish: Callable[[RestoreService], None] | None = None,
+) -> int:
     from operations.restore.application import restore_application
     from operations.restore.run import run_restore
 
@@ -140,6 +147,8 @@ def restore_to_time(console: Console, service: RestoreService, request: RestoreR
     )
     restore = restore_application if service.is_application else run_restore
     report = restore(service, request, partial(_show_comparison, console), confirm)
+    if finish and not report.exit_code:
+        finish(service)
     for place in report.beside:
         console.say(Text(f"the earlier files are in {place}", f"较早的文件位于 {place}"))
     show_applied_changes(console, report)
@@ -173,12 +182,12 @@ def _show_logins(console: Console, path: Path, logins: Sequence[str]) -> None:
 def rebuild_cluster(
     console: Console, service: RestoreService, at: datetime | None, approval: Path | None, *, yes: bool
 ) -> int:
-    from operations.restore.engines import CLUSTER_REBUILDERS, REBUILD_TIME_FINDERS
+    from operations.restore.engines import CLUSTER_REBUILDERS, REBUILD_FINISHERS, REBUILD_TIME_FINDERS
     from operations.restore.request import RestoreRequest
 
     if find_time := REBUILD_TIME_FINDERS.get(service.kind):
         request = RestoreRequest(at or find_time(service), put_back=True, approval=approval)
-        return restore_to_time(console, service, request, yes=yes)
+        return restore_to_time(console, service, request, yes=yes, finish=REBUILD_FINISHERS[service.kind])
     confirm = partial(
         require_confirmation, console, Text("Rebuild the cluster? (yes/no)", "确认重建集群？（yes/no）"), yes=yes
     )

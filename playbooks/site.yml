@@ -43,6 +43,16 @@
 - name: Redis
   ansible.builtin.import_playbook: redis.yml
   vars: {govcloud_stage: platform, govcloud_track: store}
+# This needs the object store, which has the backups, and the applications need its accounts.
+- name: First MySQL databases
+  hosts: runs_mysql
+  become: true
+  gather_facts: false
+  tags: [mysql]
+  tasks:
+    - name: Create the databases
+      ansible.builtin.import_role: {name: mysql, tasks_from: databases}
+      when: mysql_databases | length > 0
 - name: Failover agent
   ansible.builtin.import_playbook: failover.yml
   vars: {govcloud_stage: services, govcloud_track: protection}

@@ -68,3 +68,4 @@ CACHE_FLUSHERS: Mapping[str, CacheFlusher] = {"redis": redis}
 # After the loss of all volumes, a database either has a procedure of its own, or names the time for a normal restore.
 CLUSTER_REBUILDERS = {"postgresql": rebuild.rebuild_cluster}
 REBUILD_TIME_FINDERS = {"mysql": mysql.find_rebuild_time}
+REBUILD_FINISHERS = {"mysql": mysql.finish_rebuild}

@@ -95,8 +95,8 @@ def find_primary(service: RestoreService) -> str:
         if not isinstance(answer, Unknown) and answer["result"].get(host, {}).get("is_serving"):
             return host
     fix = Text(
-        f"run `govcloud recover {service.path}`; if all volumes are lost, deploy empty members and use --rebuild",
-        f"请执行 `govcloud recover {service.path}`；若所有数据卷均已丢失，请先部署空节点，再使用 --rebuild",
+        f"run `govcloud recover {service.path}`; if all volumes are lost, deploy with --refresh, then use --rebuild",
+        f"请执行 `govcloud recover {service.path}`；若所有数据卷均已丢失，请先以 --refresh 部署，再使用 --rebuild",
     )
     what = Text("no primary is reachable", "没有可达的主库")
     raise OutsideFailed(what, code="primary-unreachable", where=service.name, fix=fix)
@@ -111,6 +111,11 @@ def find_rebuild_time(service: RestoreService) -> datetime:
         )
         raise GateRefused(what, code="restore-unsupported", where=service.name, fix=fix)
     return datetime.fromtimestamp(math.floor(at * 1000) / 1000, UTC)
+
+
+def finish_rebuild(service: RestoreService) -> None:
+    """Let the applications in, now that all their databases are back."""
+    run_action(service, find_primary(service), "accounts")
 
 
 def list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:

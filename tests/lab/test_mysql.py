@@ -355,6 +355,8 @@ def test_the_backups_rebuild_a_service_that_lost_all_volumes(city: ApplicationCi
         city.run_on(name_member(site), "sh", "-c", wipe)
     for site in SITES:
         city.run_on(name_member(site), "systemctl", "start", "govcloud-mysql", "govcloud-mysql-agent")
+    refused = city.run("deploy", "--refresh", "--limit", "content", "--yes", expect=5)
+    assert "restore --rebuild" in refused.out + refused.err
     assert "petitions_archive_db" not in city.run_on(name_member(wait_for_group(city)), "ls", "/var/lib/mysql/data")
 
     city.run("restore", "--rebuild", "--yes")

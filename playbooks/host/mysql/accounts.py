@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from contextlib import suppress
 from hashlib import sha256
+from secrets import token_hex
 from typing import NamedTuple
 
 import pymysql
@@ -79,6 +80,17 @@ def apply_accounts(server: Server, settings: Settings) -> bool:
         lock_account(server, user)
     set_session_start(server, settings)
     return is_changed
+
+
+def is_empty(server: Server, settings: Settings) -> bool:
+    """Return whether a service with backups has no application's account yet: it is new, or has lost all its data."""
+    return bool(settings.backup and settings.databases) and not server.run(READ_ACCOUNTS)
+
+
+def reserve_account(server: Server, database: Database) -> None:
+    """Create a database and its owner so that a backup can be loaded. Logins are refused until `apply_accounts`."""
+    server.run(f"CREATE DATABASE IF NOT EXISTS {quote(database.name)}")
+    server.run("CREATE USER IF NOT EXISTS %s IDENTIFIED BY %s", database.user, token_hex(16))
 
 
 def set_session_start(server: Server, settings: Settings) -> None:

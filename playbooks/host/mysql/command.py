@@ -57,12 +57,21 @@ def show_status(settings: Settings) -> dict[str, Any]:
     return {name: asdict(status) for name, status in member.ask_agents(settings.members).items()}
 
 
-def apply_accounts(settings: Settings) -> bool:
-    """Wait until this member is in a group that serves. The primary then applies the time zones and accounts."""
-    if not _wait_for(settings, lambda found: group.describe_absent(found, [settings.name]))[settings.name].is_serving:
-        return False
+def apply_accounts(settings: Settings, *, if_empty: str = "create") -> bool:
+    """Wait until this member is in a group that serves. The primary then applies the time zones and accounts.
+
+    An empty service may have lost its data. `if_empty` is then "skip" to keep the applications out, "check" to let
+    them in unless there are backups, or "create" to let them in.
+    """
+    own = _wait_for(settings, lambda found: group.describe_absent(found, [settings.name]))[settings.name]
     with Server() as server:
-        return load_time_zones(server) | accounts.apply_accounts(server, settings)
+        is_empty = accounts.is_empty(server, settings)
+        if is_empty and if_empty == "check":
+            restore.require_no_lost_history(settings)
+        if not own.is_serving:
+            return False
+        is_changed = load_time_zones(server)
+        return is_changed if is_empty and if_empty == "skip" else accounts.apply_accounts(server, settings) | is_changed
 
 
 def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:

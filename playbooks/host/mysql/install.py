@@ -12,7 +12,8 @@ from pathlib import Path
 from playbooks.host.applications.download import download_artifact
 from playbooks.host.applications.reporting import InstallFailed
 from playbooks.host.applications.settings import Artifact
-from playbooks.host.files import flush_path
+from playbooks.host.files import flush_path, set_marker
+from playbooks.host.mysql.records import LAST_VIEW
 from playbooks.host.mysql.server import build_command, run_program
 from playbooks.host.mysql.settings import (
     CONFIGURATION,
@@ -96,6 +97,8 @@ def prepare_start(settings: Settings) -> None:
     if not DATA.exists():
         initialize_directory(draft := DATA.with_suffix(".new"), settings)
         write_record(INITIALIZED_WITH, settings.lower_case_table_names)
+        # The record on the root disk describes the lost data. If all members kept theirs, no group would ever start.
+        set_marker(LAST_VIEW, exists=False)
         draft.rename(DATA)
         flush_path(DATA.parent)
     write_record(STARTED_WITH, _hash_start_inputs())

@@ -43,7 +43,9 @@ def back_up(settings: Settings, *, only_first: bool = False) -> bool:
     if not _is_serving(settings):
         return False
     try:
-        if is_due := bool(settings.backup) and not (only_first and backup.read_base_time()):
+        with Server() as server:  # backups of an empty service would in time expire those of the lost one
+            has_data = bool(settings.backup) and not accounts.is_empty(server, settings)
+        if is_due := has_data and not (only_first and backup.read_base_time()):
             backup.back_up(settings)
     finally:
         swap.recover_put_back()
@@ -60,6 +62,18 @@ def find_lost_history(settings: Settings) -> float | None:
         executed = server.read_value("SELECT @@gtid_executed")
     logs = (one for one in backup.Repository(settings).list_snapshots() if one.kind == backup.LOGS)
     return max((one.at for one in logs if subtract_gtids(one.until, executed) == one.until), default=None)
+
+
+def require_no_lost_history(settings: Settings) -> None:
+    """Raise ToolFailed unless the object store answers that it has no backups of an earlier group."""
+    refusal = "the service has no data, and no empty database was created, because"
+    try:
+        lost_at = find_lost_history(settings)
+    except ToolFailed as error:
+        remedy = "Repair the object store and deploy again; if there are backups, run `govcloud restore --rebuild`"
+        raise ToolFailed("empty", f"{refusal} its backups cannot be listed ({error.detail}). {remedy}") from error
+    if lost_at is not None:
+        raise ToolFailed("empty", f"{refusal} it has backups. Run `govcloud restore --rebuild`")
 
 
 def _compare_servers(live: Server, restored: Server, names: list[str]) -> Document:
@@ -103,7 +117,10 @@ def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
         if (survey := read_record(COMPARED, {}).get(database)) is None:
             raise ToolFailed("scratch", f"the temporary server has no complete copy of {database}")
         swap.recover_put_back()
-        accounts.apply_accounts(live, settings)  # members that lost their volumes have none
+        if accounts.is_empty(live, settings):  # the applications stay out until every database is back
+            accounts.reserve_account(live, target)
+        else:
+            accounts.apply_accounts(live, settings)
         return tables.replace_database(live, restored, target, survey, table)
 
 

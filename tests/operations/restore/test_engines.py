@@ -100,3 +100,4 @@ def test_mysql_is_rebuilt_by_restoring_all_its_databases(permits) -> None:
     """The time is the last that the backups have."""
     assert rebuild_cluster(Mock(), permits.select_database("content"), None, None, yes=True) == 0
     assert permits.hosts.actions[:4] == ["lost-history", "compare my1 my2", "put-back my1", "put-back my2"]
+    assert permits.hosts.actions[-1] == "accounts"

@@ -25,7 +25,7 @@
 - name: Wait for the group, and create the databases and accounts
   govcloud_run:
     job: mysql-accounts
-    argv: ["{{ mysql_command }}", accounts]
+    argv: ["{{ mysql_command }}", accounts, '{"if_empty": "skip"}']
   register: mysql_accounts
   changed_when: mysql_accounts.stdout is search('"result". true')
 - name: Predict the restart
