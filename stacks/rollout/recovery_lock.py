@@ -27,7 +27,7 @@ def lock_cloud_for_recovery(state_dir: StateDirectory, command: str, note: Calla
 
 
 def take_over_cloud_lock(state_dir: StateDirectory, note: Callable[[Text], None]) -> bool:
-    """Stop the command that holds the cloud's lock on any machine. Return False if it is a recovery, which continues."""
+    """Stop the command that holds the cloud's lock on any machine. Return False for a recovery, which continues."""
 
     def may_stop(holder: str) -> bool:
         if is_other := not holder.startswith(RECOVERY_COMMANDS):
