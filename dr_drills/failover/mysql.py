@@ -93,9 +93,8 @@ class MysqlDriver:
         return [self.watch_step(service) for service in self._groups]
 
     def estimate_data_loss(self, services: Sequence[str], site: str) -> DataLossEstimate | None:
-        members = (self._read_member(host) for name in services for host in self._groups[name] if host.site == site)
-        times = (one.applied_at for one in members)
-        return combine_estimates([DataLossEstimate(datetime.fromtimestamp(at, UTC)) if at else None for at in times])
+        hosts = (host for name in services for host in self._groups[name] if host.site == site)
+        return combine_estimates([estimate_member_loss(self._read_member(host), host.service) for host in hosts])
 
     def _read_member(self, member: Host) -> MemberStatus:
         """Return a member's status, which is empty if its agent does not answer."""
@@ -171,6 +170,14 @@ class MysqlDriver:
             return DONE_TEXT, {}
         count, place = saved[-1]["transactions"], f"{member.name}:{saved[-1]['path']}"
         return Text(f"{count} diverged transaction(s) are saved in {place}", f"{count} 个分叉事务已保存在 {place}"), {}
+
+
+def estimate_member_loss(member: MemberStatus, service: str) -> DataLossEstimate | None:
+    """Return what a takeover by a member loses, or None if that is unknown."""
+    if not member.applied_at:
+        return None
+    newest = datetime.fromtimestamp(member.applied_at, UTC)
+    return DataLossEstimate(newest, is_lossless=member.has_all_writes, service=service)
 
 
 def _read_members(client: ProbeClient, hosts: Sequence[Host]) -> dict[str, MemberStatus]:

@@ -20,12 +20,16 @@ from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
-from playbooks.host.mysql.group import ONLINE, MemberStatus
+from playbooks.host.mysql.group import ALONE, ONLINE, MemberStatus
 from playbooks.host.mysql.gtids import count_gtids, subtract_gtids
 from topology.derived.timings import MAX_LAG_SECONDS
 
 MAX_BACKUP_AGE_S, MAX_COPY_AGE_S = 3600, 48 * 3600
 REPLICATION_TIMEOUT_S = 10.0
+TAKEOVER = Text(
+    "`govcloud recover` offers a takeover by one member, which a second person approves",
+    "`govcloud recover` 可由一个成员单独接管，须经第二人批准",
+)
 OVERUSES = {
     "prepared-statements": Text("held many prepared statements", "持有大量预处理语句"),
     "memory": Text("used much of the memory", "大量占用内存"),
@@ -45,6 +49,7 @@ class GroupView:
     name: str
     readings: Mapping[str, MemberStatus | Unknown]
     has_backups: bool
+    dr_member: str = ""
     kind: str = "mysql"
 
     @property
@@ -101,7 +106,7 @@ class GroupView:
 def list_group_views(fleet: Fleet, readings: Readings) -> Iterator[GroupView]:
     for name, hosts in fleet.group_by_service(Component.MYSQL).items():
         found = {host.name: readings.of(read_member)[host.name] for host in hosts}
-        yield GroupView(name, found, hosts[0].mysql.has_backups)
+        yield GroupView(name, found, hosts[0].mysql.has_backups, next(host.name for host in hosts if not host.active))
 
 
 def _find_primaries(fleet: Fleet, readings: Readings) -> dict[str, bool | None]:
@@ -126,7 +131,11 @@ def _check_primary(view: GroupView) -> Iterator[HealthFinding]:
     elif view.has_primary is None:
         yield unknown("", Text("none of the responding members serves clients", "已应答的成员均未提供服务"))
     elif not view.has_primary:
-        yield failed("", "no member serves clients", "没有成员提供服务")
+        yield failed(
+            "",
+            f"no member serves clients. If the other sites stay out of reach, {TAKEOVER.en}",
+            f"没有成员提供服务。若其他中心持续不可达，{TAKEOVER.zh}",
+        )
 
 
 def _check_members(view: GroupView) -> Iterator[HealthFinding]:
@@ -145,6 +154,34 @@ def _check_members(view: GroupView) -> Iterator[HealthFinding]:
     for one in view.members:
         if error := make_printable(one.applier_error):
             yield warning(one.name, f"it failed to apply a transaction: {error}", f"该成员曾无法应用事务：{error}")
+    for primary in (one for one in view.primaries if one.needs_second_site and ALONE not in one.permits):
+        yield from _check_second_site(view, primary)
+
+
+def _check_second_site(view: GroupView, primary: MemberStatus) -> Iterator[HealthFinding]:
+    if not primary.is_waiting:
+        yield failed(
+            primary.name,
+            "its commits do not wait for a second site, because it runs without semisync_source.so; run deploy",
+            "该主库未加载 semisync_source.so，提交不会等待第二个中心；请执行 deploy",
+        )
+        return
+    for one in view.members:
+        if one.name not in primary.receivers and (error := make_printable(one.receiver_error)):
+            yield failed(one.name, f"it confirms no commits of {error}", f"该成员无法确认提交：{error}")
+    if not primary.receivers:
+        yield failed(
+            primary.name,
+            "all commits wait, because no other site receives them; see journalctl -u govcloud-mysql-agent there",
+            "没有其他中心接收提交，所有提交都在等待；请在其他成员上查看 journalctl -u govcloud-mysql-agent",
+        )
+    elif set(primary.receivers) & set(primary.list_members(ONLINE)) == {view.dr_member}:
+        yield warning(
+            primary.name,
+            "every commit waits for the DR site until the other active site returns, so a slow link delays commits "
+            f"and a cut link stops them. In that case, {TAKEOVER.en}",
+            f"另一生产中心恢复前，每次提交都等待灾备中心：线路慢则提交变慢，线路中断则提交停止。届时 {TAKEOVER.zh}",
+        )
 
 
 def _check_tenants(view: GroupView) -> Iterator[HealthFinding]:

@@ -13,6 +13,7 @@ from inventories.settings.monitoring_targets import Targets
 from inventories.settings.object_store import BACKUP_BUCKET, access_key, name_backup_account
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, list_needs_of_service
 from topology.derived.backup_space import DEFAULT_DAYS
+from topology.derived.durability import needs_second_site
 from topology.kinds import mysql, object_store
 from topology.kinds.dns import list_proxied_databases
 from topology.model import SiteRole
@@ -32,6 +33,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "mysql_members": [member.peer for member in _list_members(registry, name)],
         "mysql_packages": [one.sha256 for one in mysql.list_downloads(cloud, name)],
         "mysql_databases": _list_databases(registry, name),
+        "mysql_needs_second_site": needs_second_site(cloud, name),
         "mysql_options": _derive_options(registry, name),
         "mysql_backup": _describe_backup(registry, host),
         "govcloud_probe_database": describe_database(registry, proxy, name, PROBE_DATABASE, PROBE_SECRET_NAME),

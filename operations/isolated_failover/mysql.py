@@ -75,6 +75,7 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
         "mysql_members": [{"name": copy.name, "address": copy.address}],
         "mysql_databases": [one for one in variables["mysql_databases"] if one["name"] in passwords],
         "mysql_backup": {},
+        "mysql_needs_second_site": False,
         "database_passwords": {copy.service: passwords},
         "govcloud_address": copy.address,
         "govcloud_site_role": "active",

@@ -21,6 +21,9 @@ from playbooks.host.mysql import accounts, applier, commit_time, diverged, group
 from playbooks.host.mysql.backup import BACKUP_RECORD, BASE_WANTED
 from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
+from playbooks.host.mysql.received_logs import ReceivedLogs
+from playbooks.host.mysql.receiver import Receiver
+from playbooks.host.mysql.second_site import PartnerRecord, require_second_site
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import (
     CHECK_PORT,
@@ -72,11 +75,13 @@ class Agent:
         self._watcher = Server(timeout=10)
         self._tenants = tenants.TenantWatch(self._watcher, settings)
         self.volume = Volume(HOME).create_probe()
+        self._logs, self.partner = ReceivedLogs(), PartnerRecord(settings)
+        self.receiver = Receiver(settings, self._logs, lambda: self._status)
 
     @property
     def status(self) -> MemberStatus:
         silent_s = {name: round(time.monotonic() - at, 2) for name, at in self._heard_at.items()}
-        status = replace(self._status, **self._notes, silent_s=silent_s)
+        status = replace(self._status, **self._notes, silent_s=silent_s, receiver_error=self.receiver.error)
         if time.monotonic() - self._read_at > STALE_S:
             return replace(status, state=group.STOPPED, members={}, primary="", is_serving=False)
         return status
@@ -85,12 +90,13 @@ class Agent:
         """Read the server's state, and open or close it to clients."""
         began, was_serving = time.monotonic(), self.status.is_serving
         own = MemberStatus(self._settings.name, self._settings.is_dr, **records.read_records())
-        own = replace(own, backup=read_record(BACKUP_RECORD, {}))
+        own = replace(own, backup=read_record(BACKUP_RECORD, {}), needs_second_site=self._settings.needs_second_site)
         try:
-            fields, is_open = member.read_server(self._reader, self._settings)
+            fields, is_open = member.read_server(self._reader, self._settings, self._logs.gtids)
             own = replace(own, **fields)
             records.record_group(own)
             is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
+            own = replace(own, **require_second_site(self._reader, self._settings, own, is_serving=is_serving))
             if is_serving and not is_open:
                 accounts.set_session_start(self._reader, self._settings)
             if is_serving != is_open:
@@ -112,6 +118,17 @@ class Agent:
             self._notes["applied_at"] = commit_time.find_commit_time(own)
             self._timed = own.transactions, own.executed
         return BUSY_INTERVAL_S
+
+    def run_partner_check(self) -> float:
+        read_at, own = self._read_at, self.status
+        is_pair = own.needs_second_site and own.has_majority and len(own.members) == 2
+        peers = (
+            member.ask_agents({own.primary: self._others[own.primary]})
+            if is_pair and own.primary in self._others
+            else {}
+        )
+        self.partner.update(own, read_at, peers.get(own.primary))
+        return BUSY_INTERVAL_S * 2 if own.list_silent() or (is_pair and not own.sole_partner) else QUIET_INTERVAL_S
 
     def _is_confirmed(self, own: MemberStatus) -> bool:
         online = {name: address for name, address in self._others.items() if own.members.get(name) == group.ONLINE}
@@ -159,7 +176,7 @@ class Agent:
         with hold_lock(member.LOCK):
             own = self.status
             if own.state != group.STOPPED:  # the command may have changed things since the last reading
-                own = replace(own, **member.read_server(self._actor, self._settings)[0])
+                own = replace(own, **member.read_server(self._actor, self._settings, self._logs.gtids)[0])
                 applier.record_failure(self._actor, own)
                 own = replace(own, **records.read_records())
             missing = own.list_silent()
@@ -185,14 +202,14 @@ class Agent:
         server = self._actor
         match decision.action:
             case Action.START_GROUP:
-                member.start_group(server, own, peers)
+                member.start_group(server, own, peers, self._logs)
             case Action.OPEN_EPOCH:
                 member.open_epoch(server, self._settings)
             case Action.JOIN:
                 member.join_group(server, peers[decision.subject])
             case Action.COPY:
                 try:
-                    member.copy_from(server, self._settings, own, peers[decision.subject])
+                    member.copy_from(server, self._settings, own, peers[decision.subject], self._logs)
                     self._notes["has_copy_failed"] = False
                 except ERRORS as error:
                     self._notes["has_copy_failed"] = True
@@ -225,7 +242,18 @@ class Agent:
         return tenants.CHECK_S
 
     def run_space_check(self) -> float:
-        self._notes["is_volume_full"] = space.is_volume_full(was_full=self.status.is_volume_full)
+        """Kill a server whose volume is full: a replica cannot store the writes, and a primary makes them wait."""
+        is_full = space.is_volume_full(was_full=self.status.is_volume_full)
+        self._notes |= {"is_volume_full": is_full, "has_room": space.has_room()}
+        own = self._status
+        # A primary that has freed some space can write again.
+        if not own.is_in_group or not (space.is_volume_full(was_full=False) if own.is_writable else is_full):
+            self._had_room_at = time.monotonic()
+        elif time.monotonic() - self._had_room_at > FULL_S and (
+            not own.is_writable or group.has_successor_with_room(own, member.ask_agents(self._others))
+        ):
+            self._had_room_at = time.monotonic()
+            member.kill_server("whose volume is full")
         return 1.0
 
     def run_upkeep(self) -> float:
@@ -263,15 +291,6 @@ class Agent:
         if stall and len(own.last_view) == len(self._settings.members) and not own.list_members(group.UNREACHABLE):
             member.kill_server()
 
-    def watch_space(self) -> None:
-        """Kill a replica whose volume is full. It would count as a copy of writes that it cannot store."""
-        own = self._status
-        if not self._notes.get("is_volume_full") or not own.is_in_group or own.is_writable:
-            self._had_room_at = time.monotonic()
-        elif time.monotonic() - self._had_room_at > FULL_S:
-            self._had_room_at = time.monotonic()
-            member.kill_server("whose volume is full")
-
 
 def _repeat(round_: Callable[[], float]) -> None:
     last = ""
@@ -295,6 +314,7 @@ def _create_servers(agent: Agent, address: str) -> list[socketserver.BaseServer]
 
         def finish_request(self, request: Any, client_address: Any) -> None:
             request.settimeout(REQUEST_TIMEOUT_S)
+            agent.partner.note_request(client_address[0], agent.status)
             with suppress(OSError):
                 context = get_shared_tls_context(is_server=True)
                 with context.wrap_socket(request, server_side=True) as secured:
@@ -320,7 +340,7 @@ def main() -> None:
     agent.run_reading()  # a restarted agent must not tell the proxies that its primary is closed
     links = (partial(agent.run_link_check, name) for name in settings.members if name != settings.name)
     rounds = [agent.run_reading, agent.run_timing, agent.run_action, agent.run_upkeep, agent.run_routing, *links]
-    rounds += [agent.run_tenant_watch, agent.run_space_check]
+    rounds += [agent.run_tenant_watch, agent.run_space_check, agent.run_partner_check, agent.receiver.run_round]
     threads = [agent.volume.thread, *(threading.Thread(target=_repeat, args=(one,), daemon=True) for one in rounds)]
     servers = _create_servers(agent, settings.members[settings.name])
     threads += [threading.Thread(target=server.serve_forever, daemon=True) for server in servers]
@@ -331,7 +351,6 @@ def main() -> None:
         notify_watchdog()
         agent.watch_volume()
         agent.watch_group()
-        agent.watch_space()
         time.sleep(SAMPLE_SECONDS)
     raise SystemExit(1)
 

@@ -13,6 +13,8 @@ from playbooks.host.mysql.gtids import find_epoch, parse_gtids, subtract_gtids
 from playbooks.host.mysql.settings import DATA, STATE, read_record, write_record
 
 BINARY_LOGS, RELAY_LOGS = "binlog.[0-9]*", "relay-*_applier.[0-9]*"
+RECEIVED_LOGS = "received.[0-9]*"
+"""The agent's copies of the primary's log. They continue the data beside them, and are useless without it."""
 LAST_COMMIT = STATE / "last-commit.json"
 """Has the time when the logs do not: after a copy of the primary, or once they have expired."""
 GTID_EVENT = struct.Struct("<4xB15x16sQ17x7s7s")
@@ -27,15 +29,11 @@ def list_logs(pattern: str) -> list[Path]:
 
 def find_commit_time(own: MemberStatus) -> float:
     """Return the Unix time of the newest of a member's transactions, by the clock of its writer, or 0."""
-    for pattern, gtids in (
-        (RELAY_LOGS, subtract_gtids(own.transactions, own.executed)),
-        (BINARY_LOGS, subtract_gtids(own.executed, own.purged)),
-    ):
-        if find_epoch(gtids):
-            for log in reversed(list_logs(pattern)):
-                with suppress(FileNotFoundError):  # MySQL has just purged it
-                    if at := _search_backwards(log, gtids):
-                        return at
+    unapplied = subtract_gtids(own.transactions, own.executed)
+    if at := max(_search_logs(pattern, unapplied) for pattern in (RELAY_LOGS, RECEIVED_LOGS)):
+        return at
+    if at := _search_logs(BINARY_LOGS, subtract_gtids(own.executed, own.purged)):
+        return at
     record = read_record(LAST_COMMIT, {"gtids": "", "at": 0.0})
     return 0.0 if subtract_gtids(record["gtids"], own.transactions) else float(record["at"])
 
@@ -44,6 +42,14 @@ def record_commit_time(status: MemberStatus) -> None:
     record = {"gtids": status.transactions, "at": status.applied_at}
     if status.applied_at and record != read_record(LAST_COMMIT, {}):
         write_record(LAST_COMMIT, record)
+
+
+def _search_logs(pattern: str, gtids: str) -> float:
+    for log in reversed(list_logs(pattern) if find_epoch(gtids) else []):
+        with suppress(FileNotFoundError):  # it has just been purged
+            if at := _search_backwards(log, gtids):
+                return at
+    return 0.0
 
 
 def _search_backwards(log: Path, gtids: str) -> float:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.mysql.commit_time import BINARY_LOGS, RELAY_LOGS, list_logs
+from playbooks.host.mysql.commit_time import BINARY_LOGS, RECEIVED_LOGS, RELAY_LOGS, list_logs
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.gtids import count_gtids, find_epoch, subtract_gtids
 from playbooks.host.mysql.server import Server, build_command, run_program, stream_output
@@ -45,7 +45,7 @@ def _list_saved() -> list[dict[str, Any]]:
 
 def measure_needed_space() -> int:
     """Return the bytes of a full copy, which has no logs. It is saved if the logs lack some of the transactions."""
-    logs, total = {*list_logs(BINARY_LOGS), *list_logs(RELAY_LOGS)}, 0
+    logs, total = {log for pattern in (BINARY_LOGS, RELAY_LOGS, RECEIVED_LOGS) for log in list_logs(pattern)}, 0
     for path in (Path(folder, name) for folder, _, names in os.walk(DATA) for name in names):
         with suppress(FileNotFoundError):
             total += 0 if path in logs else path.stat().st_size
@@ -82,7 +82,11 @@ def _require_space(needed: int) -> None:
 def _export_logs(own: MemberStatus, extra: str, path: Path) -> None:
     unapplied = subtract_gtids(extra, own.executed)
     with path.open("wb") as file:
-        for pattern, gtids in ((BINARY_LOGS, subtract_gtids(extra, unapplied)), (RELAY_LOGS, unapplied)):
+        for pattern, gtids in (
+            (BINARY_LOGS, subtract_gtids(extra, unapplied)),
+            (RELAY_LOGS, relayed := subtract_gtids(unapplied, own.received)),
+            (RECEIVED_LOGS, subtract_gtids(unapplied, relayed)),
+        ):
             if gtids and (logs := list_logs(pattern)):
                 options = ("--verbose", "--force-if-open", f"--include-gtids={gtids}")
                 chunks = stream_output(build_command("mysqlbinlog", *options, *map(str, logs)), "save")

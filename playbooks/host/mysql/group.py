@@ -42,6 +42,10 @@ class MemberStatus:
         applier_error: Why it could not apply a transaction. That stays for an hour, also if it has recovered.
         applier_failures: How often that has happened since it was last online or replaced its data.
         locked_table: A table that a session alters or locks. `overuses` are the tenant watch's recent findings.
+        received: The GTIDs in the logs that its agent has fetched from the primary. They count as `transactions`.
+        is_waiting: Whether its commits wait until one of `receivers` has them on disk.
+        sole_partner: The `primary` whose commits only this member can confirm, and that one's `earlier` transactions.
+        has_room: Whether its volume has enough free space for it to succeed a primary whose volume is full.
     """
 
     name: str
@@ -77,6 +81,13 @@ class MemberStatus:
     is_volume_full: bool = False
     locked_table: str = ""
     overuses: list[dict[str, Any]] = field(default_factory=list)
+    needs_second_site: bool = False
+    received: str = ""
+    is_waiting: bool = False
+    receivers: list[str] = field(default_factory=list)
+    receiver_error: str = ""
+    sole_partner: Mapping[str, str] = field(default_factory=dict)
+    has_room: bool = False
 
     @classmethod
     def from_document(cls, document: Mapping[str, Any]) -> MemberStatus:
@@ -120,6 +131,17 @@ class MemberStatus:
     def has_taken_over(self) -> bool:
         """Whether its records say that a plan let it serve alone, and that no member has joined it since."""
         return ALONE in self.permits and self.last_view == [self.name]
+
+    @property
+    def has_all_writes(self) -> bool:
+        """Whether it can prove that it has every acknowledged write: its group ended while it alone confirmed them.
+
+        A member whose last group had all three cannot, because the other two may have expelled it and gone on.
+        """
+        if not (self.sole_partner and self.saw_group_end and self.is_unbroken) or self.has_majority:
+            return False
+        is_pair = set(self.last_view) == {self.name, self.sole_partner["primary"]}
+        return is_pair and self.state != STOPPED and not subtract_gtids(self.sole_partner["earlier"], self.transactions)
 
     @property
     def recency(self) -> tuple[int, int]:
@@ -169,6 +191,12 @@ def is_contradicted(own: MemberStatus, has_own: Mapping[str, bool | None]) -> bo
     """
     denies = (has_own.get(name) is False for name in own.list_members(ONLINE))
     return own.is_in_group and any(denies) and not any(has_own.values())
+
+
+def has_successor_with_room(own: MemberStatus, peers: Peers) -> bool:
+    """Return whether the other two members could serve without a primary whose volume is full."""
+    able = [one for one in peers.values() if one.has_room and one.state == own.members.get(one.name) == ONLINE]
+    return len(able) > 1
 
 
 def list_current_permits(own: MemberStatus) -> list[str]:

@@ -8,6 +8,7 @@ import subprocess
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from threading import Timer
 from typing import Any
 
@@ -18,6 +19,7 @@ from playbooks.host.mysql.commit_time import record_commit_time
 from playbooks.host.mysql.diverged import save_transactions
 from playbooks.host.mysql.group import OFFLINE, MemberStatus, Peers
 from playbooks.host.mysql.gtids import create_group_name, subtract_gtids
+from playbooks.host.mysql.received_logs import ReceivedLogs, remove_channel, replay_missing
 from playbooks.host.mysql.records import ONCE_EXECUTED, WAS_RUNNING
 from playbooks.host.mysql.server import Server, run_program
 from playbooks.host.mysql.settings import GROUP_PORT, PORT, RECOVERY_USER, RUNTIME, STATUS_PORT, UNIT, Settings
@@ -41,11 +43,14 @@ READ_SERVER = """SELECT @@super_read_only, @@offline_mode, @@gtid_executed, @@gt
     ON channel_name = 'group_replication_applier'"""
 
 
-def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], bool]:
-    """Return the fields of MemberStatus that MySQL reports, and whether it admits clients."""
+def read_server(server: Server, settings: Settings, received: str = "") -> tuple[dict[str, Any], bool]:
+    """Return the fields of MemberStatus that MySQL reports, and whether it admits clients.
+
+    `received` are the transactions in the logs that the agent keeps.
+    """
     names = {address: name for name, address in settings.members.items()}
     rows = [(names.get(host, host), state, role) for host, state, role in server.run(READ_MEMBERS)]
-    is_read_only, is_closed, executed, purged, version, group, received, lag = server.run(READ_SERVER)[0]
+    is_read_only, is_closed, executed, purged, version, group, relayed, lag = server.run(READ_SERVER)[0]
     members = {name: state for name, state, _ in rows if name}
     return {
         "state": members.get(settings.name, OFFLINE),
@@ -54,7 +59,8 @@ def read_server(server: Server, settings: Settings) -> tuple[dict[str, Any], boo
         "group": group or "",
         "is_writable": not is_read_only,
         "executed": subtract_gtids(executed, ""),
-        "transactions": subtract_gtids(f"{executed},{received or ''}", ""),
+        "transactions": subtract_gtids(f"{executed},{relayed or ''},{received}", ""),
+        "received": subtract_gtids(received, ""),
         "purged": subtract_gtids(purged, ""),
         "version": version,
         "lag_s": max(0, lag or 0),
@@ -87,8 +93,11 @@ def set_group_route(address: str, *, is_blocked: bool) -> None:
         run_program(["ip", "rule", "add" if is_blocked else "delete", *rule, "prohibit"], "route")
 
 
-def start_group(server: Server, own: MemberStatus, peers: Peers) -> None:
+def start_group(server: Server, own: MemberStatus, peers: Peers, logs: ReceivedLogs) -> None:
     """Start a group whose epoch is later than any that a member knows, even if this host's clock is behind."""
+    applier.begin_attempt()
+    replay_missing(server, logs)
+    remove_channel(server)
     server.run("SET GLOBAL group_replication_bootstrap_group = ON")
     try:
         _start_replication(server, create_group_name(",".join(one.transactions for one in (own, *peers.values()))))
@@ -98,6 +107,7 @@ def start_group(server: Server, own: MemberStatus, peers: Peers) -> None:
 
 def join_group(server: Server, primary: MemberStatus) -> None:
     server.run("SET GLOBAL group_replication_bootstrap_group = OFF")  # an agent that was killed may have left it on
+    remove_channel(server)
     _start_replication(server, primary.group)
 
 
@@ -136,10 +146,14 @@ def hand_over(server: Server, address: str) -> None:
     server.run("SELECT group_replication_set_as_primary(%s, %s)", member, HANDOVER_WAIT_S)
 
 
-def copy_from(server: Server, settings: Settings, own: MemberStatus, primary: MemberStatus) -> None:
+def copy_from(server: Server, settings: Settings, own: MemberStatus, primary: MemberStatus, logs: ReceivedLogs) -> None:
     """Save the transactions that the primary lacks, and replace this server's data with a copy. The server restarts."""
     server.run("SET GLOBAL offline_mode = ON")
-    save_transactions(server, own, primary)
+    with logs.lock:
+        logs.repair()
+        transactions = subtract_gtids(f"{own.transactions},{logs.gtids}", "")  # more may have arrived since `own`
+        save_transactions(server, replace(own, transactions=transactions, received=logs.gtids), primary)
+        logs.remove_applied(logs.gtids)
     record_commit_time(primary)
     for record in (WAS_RUNNING, ONCE_EXECUTED):
         record.unlink(missing_ok=True)

@@ -11,6 +11,7 @@ from playbooks.host.mysql.settings import RUNTIME, STATE, read_record, write_rec
 
 LAST_VIEW, PERMITS, HOLD = (STATE / f"{name}.json" for name in ("last-view", "permits", "hold"))
 WAS_RUNNING, SAW_GROUP_END, ONCE_EXECUTED = (RUNTIME / name for name in ("was-running", "saw-group-end", "executed"))
+SOLE_PARTNER = RUNTIME / "sole-partner.json"
 
 
 def read_records() -> dict[str, Any]:
@@ -26,6 +27,7 @@ def read_records() -> dict[str, Any]:
         "was_running": WAS_RUNNING.exists(),
         "saw_group_end": SAW_GROUP_END.exists(),
         "once_executed": once_executed,
+        "sole_partner": read_record(SOLE_PARTNER, {}),
         **read_failure(),
     }
 

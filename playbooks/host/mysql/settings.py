@@ -46,7 +46,7 @@ class Database:
 class Settings:
     """One member's settings. `members` has every member's address by name, those at active sites first.
 
-    `backup` is empty if the cloud has no object store.
+    `backup` is empty if the cloud has no object store. With `needs_second_site`, commits wait for a replica's disk.
     """
 
     name: str
@@ -58,6 +58,7 @@ class Settings:
     repositories: list[str]
     passwords: dict[str, str] = field(repr=False)
     backup: dict[str, Any] = field(repr=False)
+    needs_second_site: bool = False
 
 
 def load_settings() -> Settings:

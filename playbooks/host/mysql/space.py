@@ -19,6 +19,10 @@ def is_volume_full(*, was_full: bool) -> bool:
     return shutil.disk_usage(HOME).free < (FREED_BYTES if was_full else FULL_BYTES)
 
 
+def has_room() -> bool:
+    return not is_volume_full(was_full=True)
+
+
 def read_previous_gtids(server: Server, log: str) -> str:
     """Return the transactions that were logged before a binary log, which its second event lists."""
     return str(server.run("SHOW BINLOG EVENTS IN %s LIMIT 1, 1", log)[0][-1])

@@ -12,6 +12,8 @@ from govcloud.text import Text
 from health.kinds.mysql import RULES, GroupView
 from tests.playbooks.host.mysql.test_group import NAMES, build_online
 
+WAITING = {"needs_second_site": True, "is_waiting": True}
+
 
 def judge(**changes):
     members = {name: build_online(name, is_serving=name == "north") for name in NAMES}
@@ -20,7 +22,7 @@ def judge(**changes):
     )  # once the primary
     for name, change in changes.items():
         members[name] = change if isinstance(change, Unknown) else replace(members[name], **change)
-    view = GroupView("content", members, has_backups=True)
+    view = GroupView("content", members, has_backups=True, dr_member="away")
     return {(rule.id, str(finding.verdict)) for rule in RULES for finding in rule.evaluate(view)}
 
 
@@ -38,6 +40,13 @@ def judge(**changes):
         ({"away": {"applier_error": "Unknown table"}}, {("S43", "warning")}),
         ({"north": {"is_serving": False, "executed": ""}}, {("S42", "fail")}),
         ({"north": {"overuses": [{"owner": "a", "resource": "memory", "action": "ended"}]}}, {("S50", "warning")}),
+        ({"north": WAITING | {"receivers": ["away", "south"]}}, set()),
+        ({"north": WAITING | {"receivers": ["south"]}}, set()),
+        ({"north": WAITING | {"receivers": ["south"]}, "away": {"receiver_error": "north: x"}}, {("S43", "fail")}),
+        ({"north": WAITING | {"receivers": ["away"]}}, {("S43", "warning")}),
+        ({"north": WAITING}, {("S43", "fail")}),
+        ({"north": {"needs_second_site": True}}, {("S43", "fail")}),
+        ({"north": {"needs_second_site": True, "permits": ["alone"]}}, set()),
         ({"away": {"lag_s": 31}}, {("S44", "fail")}),
         ({"south": {"backup": {"until": 1}}}, {("S45", "fail")}),
         ({"south": {"backup": {"until": 1e12, "base": 1}}}, {("S45", "warning")}),

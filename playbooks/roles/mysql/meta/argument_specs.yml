@@ -6,6 +6,7 @@ argument_specs:
       mysql_members: {type: list, elements: dict, required: true, description: "Name and address of each member, those at active sites first."}
       mysql_packages: {type: list, elements: str, required: true, description: The checksums of the server's packages in the bundle.}
       mysql_databases: {type: list, elements: dict, required: true, description: "Name, user, connections, size_mb and generated_keys of each database."}
+      mysql_needs_second_site: {type: bool, required: true, description: Whether a commit waits until a second site has it on disk.}
       mysql_options: {type: dict, required: true, description: The server options that the topology decides.}
       mysql_backup: {type: dict, required: true, description: "The object store's servers, account and bucket, and the days to keep; empty without a store."}
       database_passwords: {type: dict, required: true, description: "The passwords of each database service, by account."}

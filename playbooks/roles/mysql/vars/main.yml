@@ -7,6 +7,7 @@ mysql_settings:
   name: "{{ inventory_hostname }}"
   is_dr: "{{ govcloud_site_role == 'dr' }}"
   members: "{{ mysql_members | items2dict(key_name='name', value_name='address') }}"
+  needs_second_site: "{{ mysql_needs_second_site }}"
   databases: "{{ mysql_databases }}"
   lower_case_table_names: "{{ mysql_options.lower_case_table_names | string }}"
   packages: "{{ mysql_packages }}"

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import json
+import os
 import ssl
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any
 
 import pymysql
 
 from inventories.derive import derive_inventory
+from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.scratch import SCRATCH_SOCKET
-from playbooks.host.mysql.settings import HOME, PROGRAM, SOCKET, WORK, ToolFailed
+from playbooks.host.mysql.settings import HOME, PROGRAM, SOCKET, STATUS_PORT, WORK, ToolFailed
 from playbooks.host.paths import COMMAND_FOLDER, PROGRAM_FOLDER
 from tests.dr_drills.pretence import AUTHORITY
 from tests.inventories import clouds
@@ -87,6 +90,17 @@ class MysqlHost:
         """Run code on the host, with the modules of its backups imported and `own` as its settings."""
         return self.host.run_program("python3", "-I", "-c", f"{PRELUDE}\n{code}", check=check)
 
+    def read_status(self) -> MemberStatus:
+        """Return what the member's agent reports, which is empty if it does not answer."""
+        context = ssl.create_default_context(cadata=AUTHORITY.certificate)
+        with (
+            suppress(OSError),
+            closing(HTTPSConnection(self.host.address, STATUS_PORT, timeout=30, context=context)) as agent,
+        ):
+            agent.request("GET", "/status")
+            return MemberStatus.from_document(json.load(agent.getresponse()))
+        return MemberStatus("")
+
     def query(self, account: str, *statements: str, **changed: Any) -> Rows:
         return _run_statements(self.connect(account, **changed), statements)
 
@@ -97,8 +111,16 @@ class MysqlHost:
         return pymysql.connect(**SESSION | login | changed)
 
     def query_as_root(self, *statements: str, socket: Path = SOCKET) -> Rows:
+        return _run_statements(self.connect_as_root(socket), statements)
+
+    def connect_as_root(self, socket: Path = SOCKET) -> pymysql.Connection:
         path = str(self.host.locate_file(socket))
-        return _run_statements(pymysql.connect(unix_socket=path, user="root", ssl_disabled=True, **SESSION), statements)
+        return pymysql.connect(unix_socket=path, user="root", ssl_disabled=True, **SESSION)
+
+    def signal_agent(self, number: int) -> None:
+        nsenter = self.host._units["govcloud-mysql-agent"].pid
+        os.kill(int(Path(f"/proc/{nsenter}/task/{nsenter}/children").read_text()), number)
+        os.kill(nsenter, number)  # it stops with its child, but does not continue with it
 
     def query_scratch(self, database: str, *statements: str) -> Rows:
         """Query the temporary server, in the live server's time zone."""
@@ -113,13 +135,13 @@ class MysqlHost:
         self.run_action("accounts")
 
 
-def _derive_variables() -> dict[str, Any]:
+def derive_variables(member: str) -> dict[str, Any]:
     flavor, settings = {"vcpus": 2, "ram_gb": 2, "disk_gb": 10}, {"time_zone": "+08:00"}
     data = clouds.topology(content=clouds.service("mysql", tier="critical", sync="city", flavor=flavor, mysql=settings))
     for department, name in (("roads", SHOP), ("data", NEIGHBOUR)):
         (application,) = data["departments"][department]["applications"].values()
         application["needs"] = {"db": {"database": "content", "name": name}}
-    variables = dict(derive_inventory(clouds.hosts(data)).variables[MEMBER])
+    variables = dict(derive_inventory(clouds.hosts(data)).variables[member])
     backup, names = variables["mysql_backup"], [one["name"] for one in variables["mysql_databases"]]
     return variables | {
         "database_passwords": {"content": {name: f"secret-of-{name}" for name in names}},
@@ -136,7 +158,7 @@ def run_mysql_host(options: str = "") -> Iterator[MysqlHost]:
     `options` are further lines of my.cnf.
     """
     local_hosts.require_files(BUILD / "lock.txt", "/usr/bin/restic", local_hosts.DEBIAN_LIBRARIES / "pymysql")
-    variables = _derive_variables()
+    variables = derive_variables(MEMBER)
     address, store = variables["govcloud_address"], variables["mysql_backup"]["servers"][0]
     rendered = local_hosts.render_role_variables("mysql", {MEMBER: variables}, "[mysql_files, mysql_server_files]")
     files, server_files = rendered[MEMBER]

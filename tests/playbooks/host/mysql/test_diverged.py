@@ -10,6 +10,7 @@ import pytest
 
 from playbooks.host.mysql import commit_time, diverged, member, metrics, server
 from playbooks.host.mysql.group import MemberStatus
+from playbooks.host.mysql.received_logs import ReceivedLogs
 from playbooks.host.mysql.settings import ToolFailed
 from tests.playbooks.host.mysql.test_group import NEW, OLD, build_offline, build_online
 
@@ -64,7 +65,7 @@ def write_log(home, *statements, name="binlog.000001", since=100):
 
 def copy_primary(last, executed=None, into=None):
     own = MemberStatus("north", transactions=f"{OLD}:1-{last}", executed=f"{OLD}:1-{executed or last}")
-    member.copy_from(into := into or FakeServer(), SETTINGS, own, PRIMARY)
+    member.copy_from(into := into or FakeServer(), SETTINGS, own, PRIMARY, ReceivedLogs())
     assert into.has_replaced_data
     return diverged.list_unreviewed()
 
