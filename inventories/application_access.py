@@ -13,7 +13,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, pkcs12
+
 from govcloud.errors import GateRefused, InputInvalid
+from govcloud.files import write_atomically
 from govcloud.text import Text
 from inventories.application_secrets import LOGIN_PASSWORD, generate_secret
 from inventories.certificates import issue_certificate
@@ -22,10 +26,10 @@ from inventories.credentials import CloudSecrets, issue_host_certificate, refres
 from inventories.loading import LoadedInventory, stack_output_reader
 from inventories.operator_credentials import open_vault, read_cloud_secrets
 from inventories.own_certificates import build_certificate_bundle
-from inventories.runtime import write_private
 from stacks import names
 from stacks.rollout.locking import lock_cloud
 from topology.derived.applications import DeclaredApplication, ResolvedNeed, find_application, list_applications
+from topology.derived.need_values import TRUST_STORE_FILE, TRUST_STORE_PASSWORD
 
 Note = Callable[[Text], None]
 CA_FILE = "ca.crt"
@@ -57,10 +61,11 @@ def write_access_files(loaded: LoadedInventory, name: str, folder: Path, note: N
     application = _require_application(loaded, name)
     secrets = _read_secrets(loaded, application, note)
     details = _build_details(loaded, application, secrets, str(folder.absolute() / CA_FILE), note)
-    files = {
+    files: dict[str, str | bytes] = {
         "values.json": json.dumps(details, indent=2, ensure_ascii=False) + "\n",
         "values.env": render_environment(details),
         CA_FILE: secrets.ca_bundle,
+        TRUST_STORE_FILE: _build_trust_store(secrets.ca_bundle),
     }
     if application.is_routed:
         servers = (server["address"] for server in details["app"]["servers"])
@@ -176,11 +181,17 @@ def _read_secrets(loaded: LoadedInventory, application: DeclaredApplication, not
     return secrets
 
 
-def _write_new_folder(folder: Path, files: Mapping[str, str]) -> None:
+def _build_trust_store(pem: str) -> bytes:
+    authorities = enumerate(x509.load_pem_x509_certificates(pem.encode()))
+    entries = [pkcs12.PKCS12Certificate(one, f"govcloud-{number}".encode()) for number, one in authorities]
+    return pkcs12.serialize_java_truststore(entries, BestAvailableEncryption(TRUST_STORE_PASSWORD.encode()))
+
+
+def _write_new_folder(folder: Path, files: Mapping[str, str | bytes]) -> None:
     try:
         folder.mkdir(mode=0o700, parents=True)
         for file, content in files.items():
-            write_private(folder / file, content)
+            write_atomically(folder / file, content, create_parents=False)
     except OSError as error:
         raise InputInvalid(
             Text(f"the output folder cannot be created: {error.strerror}", f"无法创建输出目录：{error.strerror}"),

@@ -94,7 +94,8 @@ def _describe_database(
     addresses = [proxy["address"] for proxy in proxies]
     if describe_login := get_kind_spec(cloud.services[str(need.service)].kind).describe_login:
         login = {"host": host, "port": port, "name": name, "password": password, "addresses": addresses}
-        return login | {"sslrootcert": ca_file} | describe_login(login)
+        login["sslrootcert"] = ca_file
+        return login | describe_login(login)
     tls = {"sslmode": "verify-full", "sslrootcert": ca_file}
     libpq = {**tls, "connect_timeout": CONNECT_TIMEOUT_SECONDS, **DEAD_PEER_OPTIONS}
     # libpq connects to `hostaddr` and verifies `host`. The database's certificate does not name the proxies' addresses.

@@ -20,8 +20,10 @@ from playbooks.host.applications.databases import open_records
 from playbooks.host.applications.files import render_files, write_file
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, HostPaths, Need
 from playbooks.host.applications.sql_files import run_sql_files
+from playbooks.host.applications.trust_store import TRUST_STORE, build_trust_store
 from playbooks.host.mysql.settings import PORT, SETTINGS
-from tests.dr_drills.pretence import AUTHORITY
+from playbooks.host.paths import TLS
+from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.playbooks.host.applications.hosts import build_settings
 from tests.playbooks.host.mysql.mysql_host import MysqlHost, run_mysql_host
 from tests.playbooks.host.redis.redis_hosts import PASSWORDS, SESSIONS, run_redis_hosts, wait_for_primary
@@ -90,8 +92,10 @@ class JavaHost:
         ]
         secrets, paths = SECRETS | {"db": f"secret-of-{database}"}, HostPaths(root)
         settings = replace(build_settings(files, port=port), needs=needs, secrets=secrets)
-        for file in render_files(settings):
-            write_file(paths.locate(file.path), file.content)
+        write_file(store := paths.locate(TRUST_STORE), build_trust_store(AUTHORITY.certificate))
+        with patch("playbooks.host.applications.mysql.TRUST_STORE", str(store)):
+            for file in render_files(settings):
+                write_file(paths.locate(file.path), file.content)
         member = self.mysql.host
         direct = {"LOOPBACK": member.address, "CA_FILE": str(member.locate_file(CA_FILE)), "TIMEOUT_S": 60}
         with patch.multiple(mysql_records, **direct), closing(open_records(settings, "migrations")) as records:
@@ -106,6 +110,10 @@ def run_java_host() -> Iterator[JavaHost]:
     with run_redis_hosts() as caches, ThreadPoolExecutor(1) as beside_cache, ExitStack() as stack:
         cache = beside_cache.submit(wait_for_primary, caches, SESSIONS).result()
         mysql = stack.enter_context(run_mysql_host())
+        pair = certified(mysql.host.address, LOOPBACK)  # as a deployed host's, it names the address of the proxy
+        mysql.host.locate_file(TLS / "host.crt").write_text(pair.certificate)
+        mysql.host.locate_file(TLS / "host.key").write_text(pair.key)
+        mysql.query_as_root("ALTER INSTANCE RELOAD TLS")
 
         def connect_cache() -> socket.socket:
             opened = beside_cache.submit(socket.create_connection, (cache.host.address, cache.ports[SESSIONS]))

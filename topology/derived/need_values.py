@@ -16,6 +16,8 @@ NEED_FIELDS: dict[NeedKind, tuple[str, ...]] = {
     "application": ("url",),
 }
 """The template fields of each kind of `needs` entry. A secret is a plain string, so it has none."""
+TRUST_STORE_FILE, TRUST_STORE_PASSWORD = "ca.p12", "changeit"
+"""The exported CA as a Java key store, beside `sslrootcert`. It has nothing secret, but must have a password."""
 
 
 def list_template_values(application: DeclaredApplication) -> dict[str, tuple[str, ...]]:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from hashlib import sha256
+from pathlib import PurePosixPath
 from typing import Any
+from urllib.parse import quote
 
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.applications import list_applications
 from topology.derived.backup_space import COMPRESSION, DAILY_WAL_SHARE, DEFAULT_DAYS, BackupSpace
 from topology.derived.data_flows import list_data_flows
+from topology.derived.need_values import TRUST_STORE_FILE, TRUST_STORE_PASSWORD
 from topology.derived.service_kind import MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.failure_model.databases import DatabaseModel
@@ -25,6 +28,7 @@ from topology.review.context import ReviewContext, error_rule
 NAME = "mysql"
 PORT, GROUP_PORT, STATUS_PORT, CHECK_PORT = 3306, 33061, 8008, 8009
 MAX_ACCOUNT_LENGTH, MIN_RAM_GB, MIN_RTO = 32, 2, 30
+SSL_MODE = "VERIFY_IDENTITY"
 DATA_SHARE = 0.5
 """The most data that a volume can hold, because a backup is first copied on that volume."""
 BINARY_LOG_DAYS = 3
@@ -43,8 +47,17 @@ def name_account(database: str) -> str:
 
 def _describe_login(login: Mapping[str, Any]) -> dict[str, Any]:
     user, location = name_account(login["name"]), "{host}:{port}/{name}".format_map(login)
-    url, jdbc_url = f"mysql://{user}:{login['password']}@{location}", f"jdbc:mysql://{location}?sslMode=REQUIRED"
-    return {"user": user, "sslmode": "VERIFY_IDENTITY", "url": url, "jdbc_url": jdbc_url}
+    ca_file = quote(login["sslrootcert"])
+    # The driver decodes the option once, and Java then decodes the URL in it.
+    store = quote(f"file:{PurePosixPath(ca_file).with_name(TRUST_STORE_FILE)}", safe="/:")
+    trust = f"trustCertificateKeyStoreUrl={store}&trustCertificateKeyStoreType=PKCS12"
+    return {
+        "user": user,
+        "sslmode": SSL_MODE,
+        "url": f"mysql://{user}:{login['password']}@{location}?ssl-mode={SSL_MODE}&ssl-ca={ca_file}",
+        "jdbc_url": f"jdbc:mysql://{location}?sslMode={SSL_MODE}&{trust}"
+        f"&trustCertificateKeyStorePassword={TRUST_STORE_PASSWORD}",
+    }
 
 
 def list_downloads(cloud: Cloud, name: str) -> list[Artifact]:

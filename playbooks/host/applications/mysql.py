@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, Need, Settings
+from playbooks.host.applications.trust_store import PASSWORD, TRUST_STORE
 
 if TYPE_CHECKING:
     from playbooks.host.applications.mysql_records import MysqlRecords
+
+SSL_MODE = "VERIFY_IDENTITY"
 
 
 def open_records(settings: Settings, need: Need, table: str) -> MysqlRecords:
@@ -20,13 +23,14 @@ def open_records(settings: Settings, need: Need, table: str) -> MysqlRecords:
 
 def describe_login(need: Need, password: str) -> dict[str, str]:
     location = f"{LOOPBACK}:{need.port}/{need.name}"
+    store = f"trustCertificateKeyStoreUrl=file:{TRUST_STORE}&trustCertificateKeyStorePassword={PASSWORD}"
     return {
         "user": need.user,
         "password": password,
-        "sslmode": "VERIFY_IDENTITY",
+        "sslmode": SSL_MODE,
         "sslrootcert": CA_FILE,
-        "url": f"mysql://{need.user}:{quote(password, safe='')}@{location}",
-        "jdbc_url": f"jdbc:mysql://{location}?sslMode=REQUIRED",
+        "url": f"mysql://{need.user}:{quote(password, safe='')}@{location}?ssl-mode={SSL_MODE}&ssl-ca={CA_FILE}",
+        "jdbc_url": f"jdbc:mysql://{location}?sslMode={SSL_MODE}&{store}",
     }
 
 

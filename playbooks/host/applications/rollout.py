@@ -14,6 +14,7 @@ from playbooks.host.applications.program_units import STOPPED_STATES, ProgramUni
 from playbooks.host.applications.proxy import apply_proxy
 from playbooks.host.applications.reporting import InstallFailed, summarize_output, wait_with_progress
 from playbooks.host.applications.settings import AGENT_UNIT, HostPaths, Settings, load_settings, parse_settings
+from playbooks.host.applications.trust_store import update_trust_store
 from playbooks.host.files import set_marker
 
 STOP_TIMEOUT_S = 150
@@ -48,6 +49,8 @@ class Rollout:
         The next step is `update`, `verify` or `none`. On a new host the program is installed right away, and the rank
         is 0.
         """
+        if self._settings.list_needs("database"):
+            update_trust_store(self._paths)
         is_changed = self._apply_live_settings()
         is_outdated = self._installer.is_outdated()
         if is_outdated:
