@@ -29,6 +29,7 @@ from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.store.sharing import try_pull_state
+from topology.derived.service_kind import get_kind_spec
 
 READER_NOT_TESTED = Text(
     "not checked: whether the supervisors' reader role can write, which Cinder's default policy allows"
@@ -41,11 +42,13 @@ def run_preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, t
     """Check whether the topology can be deployed at its sites, and return the report.
 
     Nothing is changed unless `trial` is set, which creates and then deletes one test server per site.
-    Raises InputInvalid if clouds.yaml or the SSH configuration cannot be used.
+    Raises InputInvalid if clouds.yaml or the SSH configuration cannot be used, and GateRefused like `deploy` for a
+    service that is fit only for a lab.
     """
     workspace = open_workspace(source, os.environ, sites)
     site_names = ", ".join(workspace.sites)
     terminal.note(Text(f"checking {site_names}", f"正在检查 {site_names}"))
+    _refuse_lab_only_services(workspace)
     warn_unverified_tls(workspace, terminal.note)
     try_pull_state(workspace.home, terminal.note)
     needs = requirements_by_site(workspace)
@@ -128,11 +131,25 @@ def evaluate_checks(
     return PreflightReport(cloud, checks, results)
 
 
+def _refuse_lab_only_services(workspace: Workspace) -> None:
+    """Raise GateRefused for a service that is fit only for a lab, unless clouds.yaml has a lab's generation ids."""
+    cloud = workspace.cloud
+    for name, service in cloud.services.items():
+        for problem in get_kind_spec(service.kind).find_lab_only(cloud, name):
+            if not any(workspace.generations.values()):
+                what = Text(
+                    f"{problem.message.en}, so it is deployed only in a lab; nothing was changed",
+                    f"{problem.message.zh}，只能部署在实验环境中；未做任何修改",
+                )
+                raise GateRefused(what, code="lab-only-build", where=".".join(map(str, problem.path)), fix=problem.fix)
+
+
 def require_deployable(workspace: Workspace) -> None:
     """Run the quick preflight checks, and raise GateRefused if the deployment would fail partway through.
 
     A site where the login fails is skipped here: the deployment reports it and continues with the other sites.
     """
+    _refuse_lab_only_services(workspace)
     needs = {site: needed for site, needed in requirements_by_site(workspace).items() if needed.pending}
     if not needs:
         return

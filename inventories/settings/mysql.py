@@ -17,6 +17,7 @@ from topology.derived.durability import needs_second_site
 from topology.kinds import mysql, object_store
 from topology.kinds.dns import list_proxied_databases
 from topology.model import SiteRole
+from topology.model.releases import RELEASES
 
 ROLES = ("mysql",)
 DATA = DataDirectory("/var/lib/mysql", ("govcloud-mysql",))
@@ -32,6 +33,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     return {
         "mysql_members": [member.peer for member in _list_members(registry, name)],
         "mysql_packages": [one.sha256 for one in mysql.list_downloads(cloud, name)],
+        "mysql_libaio": RELEASES[cloud.get_platform(name).suite].libaio,
         "mysql_databases": _list_databases(registry, name),
         "mysql_needs_second_site": needs_second_site(cloud, name),
         "mysql_options": _derive_options(registry, name),

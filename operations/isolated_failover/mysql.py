@@ -25,6 +25,7 @@ from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.mysql import remove_scratch, run_action
 from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
+from topology.model.releases import RELEASES
 
 DATA = mysql.DATA
 DRIVER = "python3-pymysql"
@@ -41,8 +42,9 @@ def list_backup_readers(registry: HostRegistry, service: str) -> list[PlannedHos
     return [host for host in registry.of_service(service) if store and registry.of_service(store, host.site)]
 
 
-def list_packages(_cloud: Cloud, _service: str, _needs: Iterable[ResolvedNeed]) -> tuple[str, ...]:
-    return read_role_packages("mysql")
+def list_packages(cloud: Cloud, service: str, _needs: Iterable[ResolvedNeed]) -> tuple[str, ...]:
+    release = RELEASES[cloud.get_platform(service).suite]
+    return tuple(name.format_map(release._asdict()) for name in read_role_packages("mysql"))
 
 
 def _run_at_source(production: ProductionCloud, copy: PlannedTestServer, action: str, **options: Any) -> Any:
@@ -71,7 +73,7 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
     variables = mysql.variables(registry, registry.by_name[copy.source_host])
     roles.hosts.runner.run(copy.name, ("sh", "-c", PREPARE), TIMEOUT_S)
     own = {
-        **{name: variables[name] for name in ("mysql_packages", "mysql_options")},
+        **{name: variables[name] for name in ("mysql_packages", "mysql_libaio", "mysql_options")},
         "mysql_members": [{"name": copy.name, "address": copy.address}],
         "mysql_databases": [one for one in variables["mysql_databases"] if one["name"] in passwords],
         "mysql_backup": {},

@@ -74,6 +74,7 @@ class ServiceKindSpec:
     `shape` returns the failure model. Without one, a service survives while any server is left, and `down` is the
     reason given for its outage. Drills measure the kinds with `drilled`. `checks` find errors that prevent deployment;
     `reviews` find risky design choices. `find_refused_changes` finds what a deployed service cannot change to.
+    `find_lab_only` finds what a service may use only in a lab.
 
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
     `elects_in_group` means that its servers elect the primary among themselves, without etcd.
@@ -109,6 +110,7 @@ class ServiceKindSpec:
     reviews: tuple[ReviewRule, ...] = ()
     find_refused_changes: Callable[[str, Service, Service], Iterable[Problem]] = lambda _name, _old, _new: ()
     keys: tuple[str, ...] = ()
+    find_lab_only: Callable[[Cloud, str], Iterable[Problem]] = lambda _cloud, _service: ()
     downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()
     name_account: Callable[[str], str] = str
     database_port: int = 0

@@ -104,6 +104,17 @@ def _find_missing_build(cloud: Cloud) -> Iterator[Problem]:
             yield Problem(("services", name), message, fix)
 
 
+def _find_unmaintained_build(cloud: Cloud, name: str) -> Iterator[Problem]:
+    if not get_settings(cloud, name).archive:
+        message = Text("the default build of MySQL gets no security fixes", "MySQL 的默认构建没有安全更新")
+        fix = Text(
+            "put the vendor's current generic Linux archive of MySQL 8.4 beside the topology, "
+            "and write mysql: {archive: {file: NAME, sha256: SUM}}",
+            "请将厂商最新的 8.4 通用 Linux 压缩包放在拓扑旁，并写 mysql: {archive: {file: 文件名, sha256: 校验和}}",
+        )
+        yield Problem(("services", name, "mysql", "archive"), message, fix)
+
+
 def _find_misplaced_key_options(cloud: Cloud) -> Iterator[Problem]:
     for application in list_applications(cloud):
         for need in application.list_needs("database"):
@@ -203,6 +214,7 @@ KIND = ServiceKindSpec(
     ingress_at=_list_backup_ingress,
     keys=("connections", "mysql"),
     downloads=list_downloads,
+    find_lab_only=_find_unmaintained_build,
     name_account=name_account,
     keeps_data=True,
     replicates_data=True,

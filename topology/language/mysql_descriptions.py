@@ -16,9 +16,7 @@ MYSQL_KEY_DESCRIPTIONS = {
         ),
         "sql_mode": Text("The SQL modes; MySQL's default if omitted.", "SQL 模式；省略时使用 MySQL 的默认值。"),
         "time_zone": Text("The sessions' time zone, such as '+08:00'.", "会话的时区，如 '+08:00'。"),
-        "archive": Text(
-            "The vendor's archive, which replaces the default build.", "厂商的压缩包，用于替代默认的构建。"
-        ),
+        "archive": Text("The vendor's archive. It is required outside a lab.", "厂商的压缩包。实验环境之外必须指定。"),
     },
     "ServerArchive": {
         "url": Text("Where `bundle` downloads it.", "`bundle` 的下载地址。"),

@@ -11,11 +11,12 @@ DEFAULT: Suite = "bookworm"
 class Release(NamedTuple):
     python: str
     postgresql: int
+    libaio: str
 
 
 RELEASES: dict[Suite, Release] = {
-    "bookworm": Release(python="3.11", postgresql=15),
-    "trixie": Release(python="3.13", postgresql=17),
+    "bookworm": Release(python="3.11", postgresql=15, libaio="libaio1"),
+    "trixie": Release(python="3.13", postgresql=17, libaio="libaio1t64"),
 }
 
 Architecture = Literal["amd64", "arm64"]

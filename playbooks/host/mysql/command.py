@@ -78,14 +78,16 @@ def restart_if_changed(settings: Settings, *, may_be_primary: bool) -> bool:
     """Restart the server if its settings have changed, while the other two members serve."""
     if not install.needs_restart():
         return False
-    own = _wait_for(settings, lambda found: group.describe_absent(found, list(settings.members)))[settings.name]
-    if own.is_primary:
+    statuses = _wait_for(settings, lambda found: group.describe_absent(found, list(settings.members)))
+    if (own := statuses[settings.name]).is_primary:
         if not may_be_primary:
             return False
         successor = next(name for name in settings.members if name != settings.name)
         _wait_for(settings, lambda found: _describe_handover_obstacle(found, successor))
-        with hold_lock(member.LOCK), Server() as server:
-            member.hand_over(server, settings.members[successor])
+        # MySQL refuses to hand over to a newer version. The restart then causes an election.
+        if statuses[successor].version == own.version:
+            with hold_lock(member.LOCK), Server() as server:
+                member.hand_over(server, settings.members[successor])
     systemctl("restart", UNIT)
     time.sleep(1)  # until the agent has seen the restarted server
     _wait_for(settings, lambda found: group.describe_absent(found, list(settings.members)))

@@ -6,6 +6,7 @@ import shutil
 import tempfile
 import zipfile
 from collections.abc import Sequence
+from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
 
@@ -53,6 +54,10 @@ def install_program(settings: Settings) -> bool:
             except InstallFailed as error:
                 raise ToolFailed("install", str(error)) from error
             unpack_package(download, target)
+    # Debian 13 has renamed a library that the vendor's build needs. On 64-bit processors, nothing else has changed.
+    for library in Path("/usr/lib").glob("*-linux-gnu/libaio.so.1t64"):
+        with suppress(FileNotFoundError, FileExistsError):
+            (target / "lib/private/libaio.so.1").symlink_to(library)
     version = run_program([str(target / "bin/mysqld"), "--version"], "install").decode()
     if " Ver 8.4." not in version:
         raise ToolFailed("install", f"the archive is not MySQL 8.4: {version.strip()}")

@@ -1,3 +1,4 @@
 ---
 only_with: mysql
-debian: [python3-pymysql, restic, tzdata, xz-utils, zstd]
+# The vendor's archive needs the three libraries.
+debian: ["{libaio}", libncurses6, libnuma1, python3-pymysql, restic, tzdata, xz-utils, zstd]

@@ -41,6 +41,7 @@ def test_the_member_gets_every_required_argument_of_its_role() -> None:
     options = read_role_file("mysql/meta/argument_specs.yml")["argument_specs"]["main"]["options"]
     assert [name for name, option in options.items() if option.get("required") and name not in given] == []
     assert "backup_passphrase" not in given
+    assert given["mysql_libaio"] in mysql.list_packages(REGISTRY.cloud, "content", ())
 
 
 def test_the_application_s_server_gets_every_package_that_its_role_installs() -> None:

@@ -2,7 +2,7 @@
 - name: Install the programs and settings of a MySQL host
   govcloud_host:
     host_package: true
-    packages: [python3-pymysql, restic, tzdata, xz-utils, zstd]
+    packages: ["{{ mysql_libaio }}", libncurses6, libnuma1, python3-pymysql, restic, tzdata, xz-utils, zstd]
     files: "{{ mysql_files }}"
 - name: Install MySQL
   govcloud_run:
