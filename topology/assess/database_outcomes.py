@@ -7,7 +7,7 @@ from enum import IntEnum, StrEnum
 from typing import NamedTuple
 
 from topology.assess import outage_phases
-from topology.assess.outage_phases import OutagePhase
+from topology.assess.outage_phases import SERVE_ALONE_PHASE, OutagePhase
 from topology.assess.recovery_options import RecoveryOption, list_recovery_options
 from topology.failure_model.databases import DatabaseModel, DatabaseModelState
 from topology.failure_model.failure_state import FailureState
@@ -99,7 +99,7 @@ def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, failure
             else _build_manual_outcome(found, failures, lost=_has_lost_writes(database, state))
         )
     if state.stuck:
-        return DatabaseOutcome(Survival.NOT, state.leader[0])
+        return _predict_without_second_site(database, state, failures)
     everywhere = frozenset(failures.connectivity.near)
     if state.took_over:
         loss = DataLoss.UNSENT if _has_lost_writes(database, state) else DataLoss.NONE
@@ -118,6 +118,16 @@ def _predict_outcome(database: DatabaseModel, state: DatabaseModelState, failure
         phases = outage_phases.MEMBER_LOSS_PHASES if database.group_kind else waited
         return DatabaseOutcome(Survival.ITSELF, state.leader[0], everywhere, phases=phases)
     return DatabaseOutcome(Survival.UNTOUCHED, state.leader[0], everywhere)
+
+
+def _predict_without_second_site(
+    database: DatabaseModel, state: DatabaseModelState, failures: FailureState
+) -> DatabaseOutcome:
+    """Commits wait until a second person approves that the primary commits alone. That plan fences nothing."""
+    if not (state.waited or state.took_over):  # It never had a second site, so it does not work as designed.
+        return DatabaseOutcome(Survival.NOT, state.leader[0])
+    serving = _predict_outcome(database, state._replace(stuck=False), failures)
+    return serving._replace(survival=Survival.PERSON, phases=(SERVE_ALONE_PHASE,))
 
 
 def _has_lost_writes(database: DatabaseModel, state: DatabaseModelState) -> bool:

@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.derived.timings import MIN_TTL
 from topology.planning.city_rules import AWAIT_LEASE
 from topology.planning.plan import RULES_BY_PLAN_KIND
+from topology.planning.shared_rules import SERVE_ALONE
 from topology.planning.steps import Plan, StepAction
 
 
@@ -57,6 +58,7 @@ INSTANCE_LEASE_S = 15
 STALL_DETECTION, STALL_HANDOVER = "stall-detection", "stall-handover"
 STALL_PHASES = (OutagePhase(STALL_DETECTION, 6), OutagePhase(STALL_HANDOVER, 4))
 ELECTION_PHASES, MEMBER_LOSS_PHASES = (OutagePhase("election", 10),), (OutagePhase("member-gone", 7),)
+SERVE_ALONE_PHASE = OutagePhase(SERVE_ALONE.id, SERVE_ALONE.predicted_s)
 CACHE_ELECTION, CACHE_TAKEOVER = OutagePhase("cache-election", 6.8), OutagePhase("cache-takeover", 12)
 OUTAGE_PHASES: dict[str, PhaseDescription] = {
     CACHE_ELECTION.id: PhaseDescription(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from govcloud.text import NOTHING, Text
 from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
 from topology.assess.grading import Grade, GradedOutcome
-from topology.assess.outage_phases import CACHE_ELECTION, CACHE_TAKEOVER
+from topology.assess.outage_phases import CACHE_ELECTION, CACHE_TAKEOVER, SERVE_ALONE_PHASE
 from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.derived.protection import ProtectionCause, ProtectionState
 from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
@@ -16,12 +16,17 @@ from topology.model.values import duration
 from topology.planning.cluster_state import Tristate
 
 _WRITES_BLOCKED = Text(
-    "no synchronous standby is left, and its strict tier blocks writes without one",
-    "没有可用的同步备库，其严格等级要求此时停止写入",
+    "its commits need a second site, but the primary reaches none",
+    "其提交需要第二个中心确认，但主库无法连通任何一个",
 )
 _UNMEASURED = Text(
     "the primary reaches all standbys but not the etcd quorum, which other nodes reach; this case is untested",
     "主库能连到所有备库，却连不到 etcd 多数派，而其他节点可以：此情形未经实测",
+)
+_SERVES_ALONE = Text(
+    "no second site is left to confirm commits, so writes wait until one returns or a second person approves "
+    "`govcloud recover --alone`",
+    "没有第二个中心可确认提交，写入须等待其恢复，或由第二人批准 `govcloud recover --alone`",
 )
 _VOLUME_LOST = Text(
     "the data on the lost site's volumes is lost, because nothing replicates it: the RPO is not met",
@@ -71,7 +76,8 @@ def explain_outcome(subject: AssessedSubject, graded: GradedOutcome, tier: Tier 
         )
     if prediction.survival is Survival.UNKNOWN:
         return _UNMEASURED
-    parts = [_explain_recovery(subject, graded), _explain_program_start(prediction), lost_volume]
+    recovery = _SERVES_ALONE if SERVE_ALONE_PHASE in prediction.phases else _explain_recovery(subject, graded)
+    parts = [recovery, _explain_program_start(prediction), lost_volume]
     parts += (text for phase, text in _CACHE_LOSSES.items() if phase in prediction.phases)
     if prediction.loss is DataLoss.UNSENT:
         parts.append(_explain_data_loss(prediction, tier))

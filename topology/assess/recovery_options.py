@@ -34,15 +34,23 @@ def list_recovery_options(
     for site in failures.list_sites_up("database", database.city):
         if site in members:  # A takeover restarts etcd from the surviving site's own member.
             world = _simulate_cluster_state(database, state, failures)
-            # A group acknowledges a write when any two members have it, so only its primary surely has them all.
-            whole = not database.group_kind or site == state.leader[0]
+            whole = not database.group_kind or _member_has_all_writes(database, state, site)
             yield from _try_plan(
                 PlanKind.TAKEOVER, world, PlanContext(tuple(s for s in world.sites if s != site), site), whole=whole
             )
     for site in database.list_promotable_dr_sites(failures):
         world = _simulate_cluster_state(database, state, failures, site)
-        whole = not database.group_kind and (site, 0) in state.complete
+        whole = _member_has_all_writes(database, state, site) if database.group_kind else (site, 0) in state.complete
         yield from _try_plan(PlanKind.CITY_FAILOVER, world, PlanContext(world.city, site), whole=whole)
+
+
+def _member_has_all_writes(database: DatabaseModel, state: DatabaseModelState, site: str) -> bool:
+    """Return whether a group's member at a site surely has every acknowledged write on disk.
+
+    Any second member can confirm a commit, so a secondary is sure to have them all only if it was the last one left.
+    """
+    is_last_secondary = len(state.complete) == 2 and (site, 0) in state.complete
+    return site == state.leader[0] or (database.strict and is_last_secondary)
 
 
 def _try_plan(kind: PlanKind, state: ClusterState, context: PlanContext, *, whole: bool) -> Iterator[RecoveryOption]:

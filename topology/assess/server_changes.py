@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.assess.outage_phases import STANDBY_LOSS_S
+from topology.derived.durability import needs_second_site
 from topology.derived.hostnames import server_name
 from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import Path, format_path
@@ -116,14 +117,15 @@ def list_server_changes(before: Cloud, after: Cloud) -> Iterator[ServerChange]:
 def predict_write_pause(cloud: Cloud, service: str) -> WritePause | None:
     """Return how long a database's writes pause while its servers restart, or None if the service is no database.
 
-    A single server has no standby to switch over to, and a strict tier blocks writes while its only standby is down.
+    A single server has no standby to switch over to, and commits that need a second site wait while the only server
+    of the only other site is down.
     """
     one = cloud.services[service]
     if not is_database(one):
         return None
     copies = sum(count for site, count in one.placement.items() if cloud.sites[site].role is SiteRole.ACTIVE) - 1
-    strict = bool(one.tier and cloud.tiers[one.tier].strict)
-    if copies < 1 + strict:
+    counts = [count for count in one.placement.values() if count]
+    if copies < 1 or (needs_second_site(cloud, service) and len(counts) == 2 and min(counts) == 1):
         return WritePause(None)
     return WritePause(max(SWITCH.predicted_s, STANDBY_LOSS_S if one.sync == "city" else 0.0))
 

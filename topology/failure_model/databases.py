@@ -16,7 +16,8 @@ MAX_MODELLED_SERVERS = 4
 class DatabaseModel(NamedTuple):
     """The failure model of a PostgreSQL service: its servers at active sites and DR sites, and its etcd cluster.
 
-    `sync`: a commit waits for one standby in the city. `strict`: it waits even if no standby is left.
+    `sync`: a commit waits for one standby in the city. `strict`: it always waits for a second site, which is the DR
+    site while no other active one is left.
     `lease_s` is the TTL of the primary's leader lease.
 
     `group_kind` is set instead for a kind whose servers elect the primary among themselves, such as MySQL. `store`
@@ -150,6 +151,8 @@ def _choose_sync_standby(
     """Yield one state for each reachable node that the primary could choose as its synchronous standby."""
     leader = state.leader
     near = [node for node in up if node != leader and failures.connectivity.are_connected(node[0], leader[0])]
+    if database.strict:
+        near = [node for node in near if node[0] != leader[0]]
     if not database.sync:
         yield state._replace(complete=frozenset({leader}))
     elif state.sync_standby in near:
@@ -159,7 +162,7 @@ def _choose_sync_standby(
         elsewhere = [node for node in near if node[0] != leader[0]]
         yield from (_set_sync_standby(state, node) for node in elsewhere or near)
     elif database.strict:
-        # A standby at a DR site becomes synchronous if no other standby is left.
+        # A standby at a DR site becomes synchronous if no other active site has one.
         remote = [
             (site, 0)
             for site in database.list_promotable_dr_sites(failures)

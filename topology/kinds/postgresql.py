@@ -148,7 +148,7 @@ def build_database_model(cloud: Cloud, name: str) -> tuple[DatabaseModel, Mappin
     members = get_full_placement(cloud, store)
     # If no lease can meet the RTO, assess the database with the shortest possible lease.
     lease_s = MIN_TTL if tier and tier.rto < MIN_RTO else compute_patroni_timings(tier, "")[0]
-    found = DatabaseModel(city, dr, EtcdModel(members), service.sync == "city", bool(tier and tier.strict), lease_s)
+    found = DatabaseModel(city, dr, EtcdModel(members), service.sync == "city", needs_second_site(cloud, name), lease_s)
     rests_on = {**group_hosts("database", name, city), **group_hosts("store", store, members)}
     for site, count in dr:
         rests_on[ServerSlot("database", site)] = HostGroup(name, site, 1, count_etcd_voters(count))

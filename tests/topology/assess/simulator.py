@@ -207,9 +207,11 @@ class Simulator:
         others = [
             n for n in self.servers_of(database, SiteRole.ACTIVE) if n != primary and survivors.reaches(primary, n)
         ]
-        if not others and service.tier and self.cloud.tiers[service.tier].strict:
-            others = [n for n in self._standbys(database, survivors) if survivors.reaches(primary, n)]
-            if not others and service.sync == "city":
+        tier = self.cloud.tiers[service.tier] if service.tier else None
+        if service.sync == "city" and tier and (tier.strict or tier.rpo == 0):
+            remote = [n for n in self._standbys(database, survivors) if survivors.reaches(primary, n)]
+            others = [n for n in others if n.site != primary.site] or remote
+            if not others:
                 yield replace(now, sync_standby=None, settled=True, stuck=True)
                 return
         if service.sync != "city" or not others:
@@ -244,8 +246,8 @@ class Simulator:
     def _end(self, database: str, state: Cluster, survivors: Survivors) -> DatabaseEnd:
         if state.unmeasured:
             return DatabaseEnd(UNKNOWN)
-        if state.stuck:
-            return DatabaseEnd(DOWN)
+        if state.stuck:  # With approval, the primary commits alone. A cluster that never committed does not work.
+            return DatabaseEnd(MANUAL, state.lost, state.primary) if state.confirmed else DatabaseEnd(DOWN)
         if state.primary:
             return DatabaseEnd(AUTOMATIC, state.lost, state.primary)
         return min(self._manual_recoveries(database, state, survivors), key=_rank_recovery, default=DatabaseEnd(DOWN))
@@ -281,7 +283,7 @@ class Simulator:
                 for d in self.servers_of(self.service_of_kind("dns"))
                 if survivors.reaches(d, end.primary) and d.site not in end.shut
             ]
-            if end.survival == AUTOMATIC and state.moved:  # Proxies look up the new primary in etcd.
+            if state.primary and state.moved:  # Proxies look up the new primary in etcd.
                 synced_members = [m for m in store if state.etcd_leader and survivors.reaches(m, state.etcd_leader)]
                 proxies = [d for d in proxies if any(survivors.reaches(d, m) for m in synced_members)]
             ready = any(

@@ -85,7 +85,7 @@ class ApplicationSimulator(Simulator):
         proxies = [
             d for d in self.servers_of("entrance") if survivors.reaches(d, end.primary) and d.site not in end.shut
         ]
-        if end.survival == AUTOMATIC and state.moved:
+        if state.primary and state.moved:
             members = [
                 m for m in self.servers_of("quorum") if state.etcd_leader and survivors.reaches(m, state.etcd_leader)
             ]

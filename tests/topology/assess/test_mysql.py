@@ -20,9 +20,10 @@ def build_failures(lost=(), cut=()):
     return FailureState(Connectivity({site: others for site, others in near.items() if site not in lost}), ())
 
 
-def predict(*steps):
+def predict(*steps, strict=True):
     """Return the outcome of successive failures, starting with the primary at north."""
     model, _ = KIND.shape(load_cloud(TOPOLOGY), "content")
+    model = model._replace(strict=strict)
     states = [state for state in list_healthy_states(model, build_failures()) if state.leader[0] == "north"]
     for failures in steps:
         states = predict_states_after_failures(model, states, failures)
@@ -43,6 +44,14 @@ def predict(*steps):
 def test_only_the_primary_is_sure_to_have_every_write_when_two_sites_fail(lost, expected) -> None:
     """A synchronous standby of PostgreSQL would have them too."""
     assert predict(build_failures(lost)) == expected
+
+
+@pytest.mark.parametrize("first", ["north", "south"])
+@pytest.mark.parametrize(("strict", "loss"), [(True, DataLoss.NONE), (False, DataLoss.UNSENT)])
+def test_dr_member_has_every_write_after_one_site_and_then_the_other(first, strict, loss) -> None:
+    """Only commits that wait for a second disk give this; otherwise the DR member may have had them in memory."""
+    steps = build_failures([first]), build_failures(["north", "south"])
+    assert predict(*steps, strict=strict) == (Survival.PERSON, "away", loss)
 
 
 def test_a_member_that_a_partition_expelled_is_not_elected_afterwards() -> None:
