@@ -56,8 +56,9 @@ def cloud_of(reading: Reading) -> Cloud:
 def read(path: Path, *, with_programs: bool = False) -> Reading:
     """Read a topology file or folder; return the cloud, if it is valid, and all findings in file order.
 
-    `with_programs` also checks the files, templates and job schedules of managed applications. It is off by default,
-    so that one department's missing folder cannot stop the recovery of the whole cloud.
+    `with_programs` also checks the files, templates and job schedules of managed applications, and rejects an emptied
+    file in a folder. It is off by default, so that one department's missing files cannot stop the recovery of the
+    whole cloud.
 
     Raises:
         InputInvalid: the file or folder cannot be read at all.
@@ -68,8 +69,12 @@ def read(path: Path, *, with_programs: bool = False) -> Reading:
 def parse_sources(path: Path, found: Sequence[TopologyFile], *, with_programs: bool = False) -> Reading:
     """Parse and validate already loaded topology files (`found`); return the cloud, if valid, and all findings."""
     documents = [parse_yaml(source) for source in found]
-    # In a folder, a file that holds only comments is a placeholder, not an error.
-    documents = [document for document in documents if not document.is_blank] or documents[:1]
+    # In a folder, a file that holds only comments is a placeholder. One without even those has lost its content.
+    documents = [
+        document
+        for document, source in zip(documents, found, strict=True)
+        if not document.is_blank or (with_programs and b"#" not in source.content)
+    ] or documents[:1]
     extra_clouds = list(find_extra_clouds(documents))
     if extra_clouds:
         findings = [finding for document in documents for finding in document.findings] + extra_clouds

@@ -15,6 +15,7 @@ from topology.diagnostics.findings import Finding
 from topology.diagnostics.rules import MAX_FINDINGS, Path, ValidationRule, format_value
 from topology.diagnostics.secrets import HIDDEN, is_secret_name
 from topology.language.alternatives import SECRET_ADVICE, suggest_alternative
+from topology.language.error_limit import find_error_flood
 from topology.language.introspection import object_at
 from topology.language.positions import Places
 from topology.language.salvage import salvage_cloud
@@ -79,6 +80,8 @@ class SchemaErrorSpec:
 
 def parse_cloud(data: dict[str, Any], places: Places) -> ParsedCloud:
     """Validate parsed YAML against the pydantic topology model; return the cloud, or findings for the errors."""
+    if flood := find_error_flood(data):
+        return ParsedCloud(None, None, [_to_finding(one, places) for one in flood])
     try:
         cloud = Cloud.model_validate(data)
     except ValidationError as error:

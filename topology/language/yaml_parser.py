@@ -113,7 +113,9 @@ class _DocumentBuilder:
         start = Place(self.file, 1, 1)
         if self.root is None:
             what = Text("the file is empty", "文件为空")
-            fix = Text("`govcloud init` creates a starter topology", "`govcloud init` 可生成一个起始拓扑")
+            fix = Text(
+                "restore or delete it, or start from `govcloud init`", "请恢复或删除它，或从 `govcloud init` 开始"
+            )
             self._stop(text_rules.EMPTY, start, what, fix)
         if not isinstance(self.root, dict):
             what = Text("the top level is not a mapping of sections (`key: value` lines)", "顶层不是映射")
