@@ -61,10 +61,9 @@ management: 10.250.0.0/16
 
 # Tiers (等级) set recovery objectives: the maximum outage (RTO), the maximum data loss (RPO), and the claimed
 # GB/T 20988 level (声明的灾难恢复等级). Drills measure whether the objectives are met.
-# `strict: true` (严格同步) blocks writes while there is no synchronous standby. No acknowledged write is lost, but the
-# loss of one site stops writes until a standby is back. Without it (the default), commits wait for the standby while
-# it is available, and the primary continues alone when it is not.
-# With `failover: fast`, hosts replace an unreachable primary within seconds, without waiting for its lease to expire.
+# With `rpo: 0s`, a database acknowledges a write only when two sites have it on disk; `strict: true` (严格同步) asks the
+# same of a tier with a longer RPO. Otherwise a primary continues alone while its standby is away.
+# Hosts replace an unreachable primary within seconds, without waiting for its lease to expire.
 tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
   important: {rto: 30m, rpo: 5m, gbt20988: 5}
@@ -110,8 +109,8 @@ templates:
 # Services (公共服务) are replicated; `placement` sets the number of servers per site. The ports that each kind needs
 # (5432 for postgresql, 53 for dns, etc.) are opened to its zone automatically; `openings` adds more ingress rules.
 services:
-  # The citizens' database (人口库). With `sync: city`, a write is acknowledged (已确认) only once both active sites
-  # have it, which gives RPO 0 within the city. Replication to Changle is asynchronous.
+  # The citizens' database (人口库). A write is acknowledged (已确认) only once both active sites have it. While one of
+  # them is away, commits wait for Changle instead, which otherwise replicates asynchronously.
   citizen-db:
     title: {zh: 人口基础数据库, en: Citizens' database}
     kind: postgresql
@@ -581,7 +580,7 @@ drills:
   monthly-test-failover: {scenario: test-failover, applications: [petitions-hotline], schedule: "Wed *-*-8..14 20:00"}
   quarterly-dr-switchover: {scenario: full-failback, schedule: "Fri *-03,06,09,12-15..21 21:00", window: 4h, level: full}
   yearly-table-top: {scenario: both-active-lost, schedule: "*-05-12 09:00", window: 8h, level: tabletop}
-  # Losing both active sites can lose writes, so this drill has no schedule and runs only in the lab (仅限实验环境).
+  # Losing both active sites at once can lose writes, so this drill is unscheduled and only for the lab (仅限实验环境).
   lab-city-loss: {scenario: both-active-lost, level: full}
 
 # Guard rails for drills on production (生产演练约束); see docs/how-to/production-drills.md. Faults are injected only inside a

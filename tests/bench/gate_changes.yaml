@@ -98,8 +98,8 @@
   why: Routine tuning
   edits:
   - file: mycity.yaml
-    old: "    sync: city\n"
-    new: "    sync: city\n    parameters: {log_min_duration_statement: 1000}\n"
+    old: "    kind: postgresql\n"
+    new: "    kind: postgresql\n    parameters: {log_min_duration_statement: 1000}\n"
 - name: nightly-analyze
   expect: pass
   why: Harmless maintenance
@@ -134,7 +134,7 @@
   expect: pass
   why: Longer retention with the space for it
   edits:
-  - {file: mycity.yaml, old: '6, failover: fast}', new: '6, failover: fast, backup_days: 14}'}
+  - {file: mycity.yaml, old: 'gbt20988: 6}', new: 'gbt20988: 6, backup_days: 14}'}
   - {file: mycity.yaml, old: 'volume_gb: 150', new: 'volume_gb: 500'}
 - name: prices
   expect: pass
@@ -148,8 +148,8 @@
   why: More CPU and memory
   edits:
   - file: mycity.yaml
-    old: "  records:\n    kind: postgresql\n    tier: critical\n    department: data-bureau\n    zone: extranet\n    placement: {east: 1, west: 1, remote: 1}\n    sync: city\n    flavor: {vcpus: 2, ram_gb: 4"
-    new: "  records:\n    kind: postgresql\n    tier: critical\n    department: data-bureau\n    zone: extranet\n    placement: {east: 1, west: 1, remote: 1}\n    sync: city\n    flavor: {vcpus: 4, ram_gb: 8"
+    old: "  records:\n    kind: postgresql\n    tier: critical\n    department: data-bureau\n    zone: extranet\n    placement: {east: 1, west: 1, remote: 1}\n    flavor: {vcpus: 2, ram_gb: 4"
+    new: "  records:\n    kind: postgresql\n    tier: critical\n    department: data-bureau\n    zone: extranet\n    placement: {east: 1, west: 1, remote: 1}\n    flavor: {vcpus: 4, ram_gb: 8"
 - name: self-managed-registry
   expect: pass
   why: Protected app following the guide
@@ -169,8 +169,8 @@
   why: Loses acknowledged writes
   edits:
   - file: mycity.yaml
-    old: "    sync: city\n"
-    new: "    sync: none\n"
+    old: "    kind: postgresql\n"
+    new: "    kind: postgresql\n    sync: none\n"
 - name: no-dr-replica
   expect: stop
   why: No database at DR

@@ -26,6 +26,7 @@ ARCHIVE = {"clients": ["clinic"], "tier": "critical", "needs": NEEDS, "drills": 
 
 def write_city(folder: Path, changes: dict[str, Any]) -> Path:
     path = write_template(folder, "mycity", "mysql")[0]
+    edit(path, {"services.monitor.webhook": "http://10.250.0.20:8060/alerts"})
     edit(path, {"external_systems": {"clinic": {"networks": [CLINIC]}}, "health": {"archive": ARCHIVE}, **changes})
     return path
 

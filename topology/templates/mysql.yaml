@@ -27,9 +27,9 @@ templates:
     zone: extranet
     openings: [{port: 443, source: extranet}]
 
-# Services are replicated across the sites. `placement` is servers per site. MySQL acknowledges a write when two of its
-# three members have it, so losing one site loses no data. See docs/concepts/mysql.md.
-# 服务有多副本；MySQL 的写入到达三个节点中的两个才算确认，因此失去一个中心不丢数据。
+# Services are replicated across the sites. `placement` is servers per site. With `rpo: 0s`, MySQL acknowledges a write
+# only when two of its three members have it on disk. See docs/concepts/mysql.md.
+# 服务有多副本；rpo: 0s 时，MySQL 的写入在三个节点中的两个落盘后才算确认。
 services:
   records:
     kind: mysql
@@ -37,12 +37,11 @@ services:
     department: data-bureau
     zone: extranet
     placement: {east: 1, west: 1, remote: 1}
-    sync: city
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 20}
     volume_gb: 50
-    # Table names ignore case, which cannot change after the first deployment. The default MySQL build gets no security
-    # fixes, so on production add `archive: {file: ..., sha256: ...}` with the vendor's current 8.4.
-    # 表名不区分大小写，首次部署后不可更改。默认的 MySQL 构建没有安全更新，生产环境请用 archive 指定厂商最新的 8.4。
+    # Table names ignore case, which cannot change after the first deployment. Outside a lab, `deploy` also needs
+    # `archive: {file: ..., sha256: ...}` with the vendor's current 8.4, as the default build gets no security fixes.
+    # 表名不区分大小写，首次部署后不可更改。默认构建没有安全更新，实验环境之外须用 archive 指定厂商最新的 8.4。
     mysql: {lower_case_table_names: 1, time_zone: "+08:00"}
     drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 2m}
   # Each application gets its own Redis server on these hosts. Caches have no backup.
@@ -69,6 +68,15 @@ services:
     placement: {east: 1, west: 1, remote: 1}
     ttl: 5s
     flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}
+  # Each of these servers collects the metrics and logs of every host. Add `webhook: URL` to receive the alerts.
+  # 每台监控服务器都收集所有主机的指标与日志；添加 webhook: URL 以接收告警。
+  monitor:
+    kind: monitoring
+    department: data-bureau
+    zone: extranet
+    placement: {west: 1, remote: 1}
+    flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
+    volume_gb: 100
   # Servers install packages from the cloud's own repository. `files` stores uploads and the database backups.
   # 服务器只从云内软件源安装；files 保存上传的文件和数据库备份。
   packages:

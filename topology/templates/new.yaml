@@ -73,9 +73,7 @@ zones:
 # Tiers set recovery objectives: the longest outage (rto), the most data lost (rpo) and the claimed GB/T 20988 level.
 # 等级规定恢复目标：最长中断时间（RTO）、最多丢失的数据（RPO），以及声明的 GB/T 20988 等级。
 tiers:
-  # Without `failover: fast`, the standby waits about 20 s for the primary's lease to expire.
-  # 不写 failover: fast 时，备库须等待约 20 秒，直到主库的租约过期。
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 
 # Images are uploaded to every site. Their paths are relative to this file.
@@ -102,9 +100,9 @@ templates:
     floating: true
     openings: [{port: 443, source: any}]
 
-# Services are replicated across the sites. `placement` is servers per site. With `sync: city`, a write is acknowledged
-# only when every active site has it, so losing one site loses no data.
-# 服务有多副本；sync: city 表示写入须到达同城各中心才算确认，因此失去一个中心不丢数据。
+# Services are replicated across the sites. `placement` is servers per site. With `rpo: 0s`, a database acknowledges a
+# write only when two sites have it on disk: both active sites, or one and the DR site while the other is away.
+# 服务有多副本；rpo: 0s 时，写入在两个中心落盘后才算确认：两个生产中心，或在其一不可用时为另一个与灾备中心。
 services:
   records:
     kind: postgresql
@@ -112,7 +110,6 @@ services:
     department: data-bureau
     zone: extranet
     placement: {east: 1, west: 1, remote: 1}
-    sync: city
     flavor: {vcpus: 2, ram_gb: 4, disk_gb: 40}
     openings: [{port: 5432, source: extranet}]
     drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 2m}
@@ -131,6 +128,15 @@ services:
     ttl: 5s
     flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}
     openings: [{port: 53, source: any}, {port: 53, protocol: udp, source: any}]
+  # Each of these servers collects the metrics and logs of every host. Add `webhook: URL` to receive the alerts.
+  # 每台监控服务器都收集所有主机的指标与日志；添加 webhook: URL 以接收告警。
+  monitor:
+    kind: monitoring
+    department: data-bureau
+    zone: extranet
+    placement: {west: 1, remote: 1}
+    flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
+    volume_gb: 100
   # Servers install packages from the cloud's own repository. `files` stores the database backups in another city.
   # 服务器只从云内软件源安装；files 在异地保存数据库备份。
   packages:

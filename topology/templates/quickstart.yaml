@@ -1,6 +1,6 @@
-# The city of `make quickstart`: the fewest hosts that survive the loss of an active site. It has no backups and no
-# applications, so start a real design from `govcloud init`. Its addresses do not overlap those of quanzhou.yaml.
-# `make quickstart` 使用的最小示例：没有备份，也没有应用。正式设计请从 `govcloud init` 开始。
+# The city of `make quickstart`: the fewest hosts that survive the loss of an active site. It has no backups,
+# monitoring or applications, so start a real design from `govcloud init`. Its addresses do not overlap Quanzhou's.
+# `make quickstart` 使用的最小示例：没有备份、监控和应用。正式设计请从 `govcloud init` 开始。
 cloud: quickstart
 title: {zh: 快速入门, en: Quick start}
 sites:
@@ -17,12 +17,11 @@ zones:
   edge: {cidr: 172.28.0.0/20, kind: edge}
 management: 10.249.0.0/16
 tiers:
-  # Without `failover: fast`, the standby waits about 20 s for the primary's lease to expire.
-  critical: {rto: 60s, rpo: 0s, gbt20988: 5, failover: fast}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 5}
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:
-  records: {kind: postgresql, tier: critical, department: town-hall, placement: {east: 1, west: 1, remote: 1}, sync: city}
+  records: {kind: postgresql, tier: critical, department: town-hall, placement: {east: 1, west: 1, remote: 1}}
   quorum: {kind: etcd, department: town-hall, placement: {east: 1, west: 1, remote: 1}}
   entrance: {kind: dns, department: town-hall, placement: {east: 1, west: 1, remote: 1}, ttl: 5s}
   packages: {kind: repository, department: town-hall, placement: {remote: 1}}

@@ -257,7 +257,8 @@ def test_shipped_example_is_protected_in_a_new_topology(run: Run, tmp_path: Path
 
     listed = {one["name"]: (one["managed"], one["protection"]) for one in run("list", path)["applications"]}
     assert (listed["health-tickets"], listed["health-booking"]) == ((True, "protected"), (False, "unprotected"))
-    assert [one.id for one in validate([path]).findings] == ["T647"]  # only its owner can opt it in to drills
+    # The starter has no webhook, and only the application's owner can opt it in to drills.
+    assert [one.id for one in validate([path]).findings] == ["T591", "T647"]
 
 
 def test_entries_in_the_manual_are_valid(run: Run, tmp_path: Path) -> None:
@@ -272,7 +273,7 @@ def test_entries_in_the_manual_are_valid(run: Run, tmp_path: Path) -> None:
         path.parent, {path.name: path.read_text().replace("      booking:", "".join(entries) + "      booking:")}
     )
 
-    assert {one.id for one in validate([path]).findings} <= {"T647"}  # the entries need not opt in to drills
+    assert {one.id for one in validate([path]).findings} <= {"T591", "T647"}  # no webhook, no consent to drills
     protected = [one["name"] for one in run("list", path)["applications"] if one["protection"] == "protected"]
     assert protected == ["data-bureau-domains", "health-notes", "health-registry"]
 

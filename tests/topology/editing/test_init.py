@@ -17,6 +17,9 @@ from topology.editing.init import write_template
 from topology.load import load_cloud, read
 from topology.validate import validate
 
+NO_WEBHOOK = "T591"
+"""The note that asks for the one thing that a starter cannot know: where to send its alerts."""
+
 
 def test_new_topology_has_no_findings(tmp_path: Path) -> None:
     """The template is valid both as a file and as a folder."""
@@ -99,7 +102,7 @@ def test_new_topology_has_a_protected_application(tmp_path: Path) -> None:
     checked, example = validate([topology], strict=True), read_application_folder(Path("powerdns")).spec
 
     (spec,) = (one.application.spec for _, one in checked.protection if one.is_pass)
-    assert checked.findings == []
+    assert ([one.id for one in checked.findings], checked.failed) == ([NO_WEBHOOK], False)
     assert spec.program
     assert (spec.probe, spec.program.model_copy(update={"files": "files"})) == (example.probe, example.program)
 
@@ -123,13 +126,14 @@ def test_mysql_starter_takes_the_examples_without_an_edit(
     assert run_cli(cli.app, ["init", ".", "--database", "mysql"]) == 0
     (path,) = tmp_path.glob("*.yaml")
     (command,) = (line for line in path.read_text(encoding="utf-8").splitlines() if "govcloud app add" in line)
-    assert validate([path], strict=True).findings == []
+    assert [one.id for one in validate([path], strict=True).findings] == [NO_WEBHOOK]
 
     for line in (command, command.replace("mediawiki", "wordpress").replace(" wiki ", " site ")):
         assert run_cli(cli.app, shlex.split(line)[2:]) == 0
 
     checked, cloud = validate([path], strict=True), load_cloud(path)
-    assert (checked.findings, [one.is_pass for _, one in checked.protection]) == ([], [True, True])
+    assert [one.id for one in checked.findings] == [NO_WEBHOOK]
+    assert [one.is_pass for _, one in checked.protection] == [True, True]
     run_cli(cli.app, ["assess", str(path)])
     assert re.findall("(?:not survived|outcome unknown): (.*)", capsys.readouterr().out) == ["city home-city"]
     assert not cloud.of_kind("postgresql")
