@@ -53,7 +53,7 @@ Debug = Annotated[bool, typer.Option("--debug", help=Text("show tracebacks", "�
 _GLOBAL_OPTIONS = {"as_json": AsJson, "lang": LanguageOption, "debug": Debug}
 _DEFAULTS = {"as_json": False, "lang": None, "debug": False}
 _CONSENT_OPTIONS = frozenset({"yes", "approval"})
-"""A command with one of these options acts on somebody's consent, so it reads its topology only once."""
+"""A command with one of these options acts on a person's consent, so it reads its topology only once."""
 _EDITS_IGNORED = Text(
     "the topology or a file that it names changed while this command ran; the command did not use those changes",
     "命令执行期间拓扑或其引用的文件有改动；本命令未使用这些改动",

@@ -11,8 +11,6 @@ from govcloud.console import Console
 from govcloud.errors import GovcloudError
 from govcloud.files import write_atomically
 from govcloud.text import Text
-from inventories.certificates import RENEW_DAYS
-from stacks.access import read_generations
 from topology.load import load_cloud
 from topology.model import Cloud
 
@@ -26,6 +24,8 @@ def install_renewal_timer(console: Console, path: Path) -> None:
 
     A failure does not fail the deployment, which has just renewed the certificates itself.
     """
+    from inventories.certificates import RENEW_DAYS
+
     cloud = load_cloud(path)
     if not _wants_timer(cloud):
         return
@@ -66,6 +66,8 @@ def remove_renewal_timer(path: Path) -> None:
 
 
 def _wants_timer(cloud: Cloud) -> bool:
+    from stacks.access import read_generations
+
     is_lab = any(read_generations({name: site.openstack for name, site in cloud.sites.items()}).values())
     return not is_lab and os.environ.get(SWITCH_VARIABLE) != "off"
 

@@ -55,7 +55,7 @@ def test_the_timer_is_enabled_tried_and_removed(path: Path) -> None:
     [
         ("commands.deploy.renewal_timer.SYSTEMD_MARKER", Path("/nonexistent"), "does not run systemd"),
         ("os.access", lambda *_: False, "only root"),
-        ("commands.deploy.renewal_timer.read_generations", lambda _: {"east": "lab1"}, ""),
+        ("stacks.access.read_generations", lambda _: {"east": "lab1"}, ""),
     ],
 )
 def test_other_machines_and_labs_get_no_timer(path: Path, monkeypatch, target: str, value: object, reason: str) -> None:
