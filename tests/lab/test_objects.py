@@ -146,9 +146,12 @@ def test_isolated_site_writes_only_when_an_operator_allows(city: DeployedCity, w
     with cut(city, "--link=north-away-two", "--link=south-away-three"):
         with pytest.raises(NoAnswer, match="503"):
             put_object(web, away, name, b"refused")
-        assert objects._send_s3_request(web, away, "GET", "before", {200}).body == b"before"
+        with pytest.raises(NoAnswer, match="503"):
+            objects._send_s3_request(web, away, "GET", "before", {200})
+        assert get_local_object(web, away, "before") == b"before"
         shell(city, "away", "touch /etc/govcloud/objects-alone; systemctl restart govcloud-objects")
         put_object(web, away, name, b"alone")
+        assert objects._send_s3_request(web, away, "GET", "before", {200}).body == b"before"
     told = status(city)
     shell(city, "away", "rm /etc/govcloud/objects-alone; systemctl restart govcloud-objects")
     healed(city)
@@ -236,8 +239,8 @@ def test_application_without_a_scan_needs_no_object_store(city: DeployedCity, we
     until(lambda: web.get(f"http://{app}:8080/health").status == 200)
     with cut(city, "--host=files-south-1"):
         number = submit_form(web, app, key, "张三", scan=scan).number
+        assert fetch_scan(web, app, number, key).body == scan
         with cut(city, "--host=files-north-1"):
-            assert fetch_scan(web, app, number, key).body == scan
             with pytest.raises(NotReceived, match="scans_unavailable"):
                 submit_form(web, app, f"{key}-2", "张三", scan=scan)
             assert submit_form(web, app, f"{key}-2", "张三").number

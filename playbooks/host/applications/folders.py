@@ -14,8 +14,9 @@ from playbooks.host.applications.bucket import Bucket
 from playbooks.host.applications.file_import import import_entries, read_directory
 from playbooks.host.applications.open_guard import OpenGuard
 from playbooks.host.applications.processes import run_tool
+from playbooks.host.applications.relay import Relay
 from playbooks.host.applications.reporting import InstallFailed, report_progress
-from playbooks.host.applications.settings import CA_FILE, LOOPBACK, REGION, Need, Settings
+from playbooks.host.applications.settings import LOOPBACK, REGION, Need, Settings
 from playbooks.host.folder_protocol import BUCKET, WRITER_HEADER
 from playbooks.host.systemd import notify_ready
 
@@ -62,9 +63,10 @@ def build_mount_command(path: Path, url: str, account: pwd.struct_passwd, s3fs_v
 
 def run_mount(path: Path, url: str, keys: tuple[str, str], user: str, host: str) -> int:
     """Mount a folder, guard its opens, and return s3fs's exit code. systemd is notified when the folder can be used."""
-    command = build_mount_command(path, url, pwd.getpwnam(user), read_s3fs_version())
+    (relay := Relay(url)).start()
+    command = build_mount_command(path, relay.url, pwd.getpwnam(user), read_s3fs_version())
     # The access key contains a colon, which s3fs's password file cannot express.
-    environment = {"AWS_ACCESS_KEY_ID": keys[0], "AWS_SECRET_ACCESS_KEY": keys[1], "CURL_CA_BUNDLE": CA_FILE}
+    environment = {"AWS_ACCESS_KEY_ID": keys[0], "AWS_SECRET_ACCESS_KEY": keys[1]}
     s3fs = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment | {"PATH": os.environ["PATH"]})
     try:
         assert s3fs.stdin
@@ -75,7 +77,9 @@ def run_mount(path: Path, url: str, keys: tuple[str, str], user: str, host: str)
         # s3fs mounts first, and exits afterwards if it cannot use the bucket.
         if s3fs.poll() is not None or not os.access(path, os.F_OK):
             return 1
-        OpenGuard(path, Bucket(url, *keys), host).start()
+        guard = OpenGuard(path, Bucket(url, *keys), host)
+        relay.build_headers = guard.build_upload_headers
+        guard.start()
         notify_ready()
         return s3fs.wait()
     finally:

@@ -1,35 +1,45 @@
-"""The object store's rules for accounts that are mounted as folders: current reads, and no unnoticed overwrite.
-
-The buckets of restic's repositories get the current reads too.
-"""
+"""Gives every account current reads, and refuses a change to a folder that would undo another host's unnoticed."""
 
 from __future__ import annotations
 
-import json
 import stat
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from functools import partial
+from hashlib import md5
 from typing import Any
 from urllib.parse import quote
 
-from swift.common.swob import (
-    HTTPForbidden,
-    HTTPNotFound,
-    HTTPServiceUnavailable,
-    Request,
-    Response,
-    wsgi_to_str,
-    wsgify,
-)
-from swift.common.utils import Timestamp, close_if_possible, drain_and_close
+from swift.common.swob import HTTPForbidden, HTTPServiceUnavailable, Request, Response, wsgify
+from swift.common.utils import drain_and_close
 from swift.common.wsgi import make_pre_authed_request
 
-from playbooks.host.folder_protocol import BUCKET, DIRECTORY_TYPE, VERSION_KEY, WRITER_HEADER, WRITER_KEY
+from playbooks.host.folder_protocol import (
+    APPEND_HEADER,
+    BUCKET,
+    DIRECTORY_TYPE,
+    OPENED_HEADER,
+    VERSION_KEY,
+    WRITER_HEADER,
+    WRITER_KEY,
+)
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
-from playbooks.host.object_store.history import NEWEST, RESTORING, History, find_refusal, split_request_path
-from playbooks.host.object_store.replicas import Answer, find_newest, list_existing, list_merged
+from playbooks.host.object_store.history import (
+    CONDITION,
+    MULTIPART_SIZE,
+    NEWEST,
+    RESTORING,
+    History,
+    find_refusal,
+    split_request_path,
+)
+from playbooks.host.object_store.reads import read_listing, read_object
+from playbooks.host.object_store.replicas import Answer, find_newest
 
 VERSION, WRITER = (f"X-Object-Meta-{key}" for key in (VERSION_KEY, WRITER_KEY))
+COPY_SOURCE = "govcloud/copy-source"
+"""The key in Swift's cache of a request under which a copy finds the name and the version that it has read."""
+MAX_RENAMES = 1000
 
 
 class Folders:
@@ -37,46 +47,56 @@ class Folders:
 
     def __init__(self, history: History) -> None:
         self.app, self._proxy = history, history.app
+        self._renames: dict[tuple[str, str, str], str] = {}
+        """The version that a mount has copied and will now delete, by account, name and host."""
 
     @wsgify  # type: ignore[untyped-decorator]  # Swift has no type annotations
     def __call__(self, request: Request) -> Any:
         account, container, name = split_request_path(request)
-        accounts, owner = read_accounts(), account.removeprefix(ACCOUNT_PREFIX)
-        if owner not in accounts["folders"] or container != accounts["buckets"].get(owner, BUCKET):
-            return self.app
-        if find_refusal(request):
+        if not account or find_refusal(request):
             return self.app
         if not name:
-            return self._list(request, account, container) if request.method == "GET" else self.app
+            return read_listing(self._proxy, request) if request.method == "GET" else self.app
+        is_folder = container == BUCKET and account.removeprefix(ACCOUNT_PREFIX) in read_accounts()["folders"]
         if request.method in {"GET", "HEAD"}:
-            return self._read(request, find_newest(self._proxy, account, container, name))
-        if request.method == "PUT" and container == BUCKET:
-            newest = request.environ[NEWEST] = find_newest(self._proxy, account, container, name)
-            if not _check_write(request, newest, name) and not newest.exists:
-                self._create_parent(request, account, name)
+            response = read_object(self._proxy, request)
+            return _add_version(request, response, name) if is_folder and response.is_success else response
+        if is_folder and request.method == "PUT":
+            return self._write(request, account, name)
+        if is_folder and (copied := self._renames.pop((account, name, request.headers.get(WRITER_HEADER)), None)):
+            request.environ[CONDITION] = partial(_require_version, copied, None)
         return self.app
 
-    def _list(self, request: Request, account: str, container: str) -> Response:
-        response = request.get_response(self.app)
-        if response.is_success:
-            drain_and_close(response)
-            query = {key: wsgi_to_str(value) for key, value in request.params.items()}
-            # A mount looks up each entry itself, but restic fails on a listed lock or index that it cannot read.
-            list_rows = list_merged if container == BUCKET else list_existing
-            response.body = json.dumps(list_rows(self._proxy, account, container, query)).encode()
-        return response
+    def _write(self, request: Request, account: str, name: str) -> Response:
+        """Record which host writes a file, and on which version the write depends.
 
-    def _read(self, request: Request, newest: Answer) -> Response:
-        if not newest.exists:
-            return HTTPNotFound(request=request)
-        if request.method == "HEAD" and not (request.if_match or request.if_none_match):
-            response = Response(request=request, headers=newest.headers, conditional_response=True)
-            response.content_length = int(newest.headers["Content-Length"])
-        elif _is_older(response := request.get_response(self.app), newest):
-            request.headers["X-Newest"] = "true"
-            if _is_older(response := request.get_response(self.app), newest):
-                raise HTTPServiceUnavailable(body=b"The replica with the newest version did not answer.")
-        response.headers[VERSION] = response.headers.get("X-Backend-Timestamp")
+        s3fs sends back the metadata that it read when it opened the file, and that includes the version. It changes
+        dates and modes by copying a file onto itself, and renames one by copying and deleting it.
+        """
+        newest = request.environ[NEWEST] = find_newest(self._proxy, account, BUCKET, name)
+        opened, writer = request.headers.pop(VERSION, None), request.headers.get(WRITER_HEADER)
+        if opened and request.headers.get(OPENED_HEADER, opened) != opened:
+            opened = "mixed"  # the file changed while it was open, so the upload matches no version
+        source, copied = request.environ.get("swift.infocache", {}).pop(COPY_SOURCE, (None, None))
+        request.headers[WRITER] = writer
+        if not writer:
+            if not newest.exists:
+                self._create_parent(request, account, name)
+        elif name.endswith("/"):
+            pass  # a directory has no content to lose
+        elif source == name:
+            request.headers.update({VERSION: copied, WRITER: newest.headers.get(WRITER)})
+            request.environ[CONDITION] = partial(_require_version, copied, None)
+        elif not source:
+            request.environ[CONDITION] = partial(_require_version, opened, writer)
+            is_append = APPEND_HEADER in request.headers and request.content_length  # an empty upload is a truncation
+            if is_append and newest.exists and MULTIPART_SIZE not in newest.headers:
+                request.environ["wsgi.input"] = AppendCheck(request.environ["wsgi.input"], newest)
+        response = request.get_response(self.app)
+        if writer and source not in {None, name} and response.is_success:
+            self._renames[account, source, writer] = copied
+            if len(self._renames) > MAX_RENAMES:
+                del self._renames[next(iter(self._renames))]
         return response
 
     def _create_parent(self, request: Request, account: str, name: str) -> None:
@@ -93,28 +113,43 @@ class Folders:
                 raise HTTPServiceUnavailable(body=b"The directory cannot be created.")
 
 
-def _check_write(request: Request, newest: Answer, name: str) -> bool:
-    """Record which host writes a file, and return whether a mount sent the request.
+class AppendCheck:
+    """An upload's content, which must begin with the stored file.
 
-    Raises Swift's 403 response if the write would undo a change that another host made since the file was opened.
-    s3fs sends back the metadata that it read when it opened the file, and that includes the version.
+    s3fs replaces a part of its local copy with zeros if the file is opened again while it is being uploaded.
     """
-    opened, writer = request.headers.pop(VERSION, None), request.headers.get(WRITER_HEADER)
-    request.headers[WRITER] = writer
-    is_upload = request.environ.get("swift.source") != "SSC" and not name.endswith("/")  # a rename is a copy
-    if writer and is_upload and newest.exists:
-        is_known = opened == newest.timestamp.internal or newest.headers.get(WRITER) == writer
-        if not is_known and request.headers.get("Etag") != newest.headers["Etag"].strip('"'):
-            raise HTTPForbidden(body=b"Another host has changed the file since it was opened.")
-    return bool(writer)
+
+    def __init__(self, content: Any, stored: Answer) -> None:
+        self._content, self._digest = content, md5(usedforsecurity=False)
+        self._left, self._etag = int(stored.headers["Content-Length"]), stored.headers["Etag"].strip('"')
+
+    def read(self, size: int) -> bytes:
+        """Return the next bytes. Raises Swift's 403 response instead of ending an upload that would lose content."""
+        chunk: bytes = self._content.read(size)
+        self._digest.update(known := chunk[: self._left])
+        self._left -= len(known)
+        if not chunk and self._digest.hexdigest() != self._etag:
+            raise HTTPForbidden(body=b"The append does not begin with the file's content.")
+        return chunk
 
 
-def _is_older(response: Response, newest: Answer) -> bool:
-    """Return whether a response shows an earlier state than `newest`, and close it if so."""
-    timestamp = response.headers.get("X-Backend-Timestamp") or (0 if response.status_int == 404 else None)
-    if is_older := timestamp is not None and Timestamp(timestamp) < newest.timestamp:
-        close_if_possible(response.app_iter)
-    return bool(is_older)
+def _get_version(headers: Mapping[str, str]) -> str:
+    """Return the timestamp of the last change of a file's content."""
+    return headers.get(VERSION) or headers["X-Backend-Timestamp"]
+
+
+def _add_version(request: Request, response: Response, name: str) -> Response:
+    response.headers[VERSION] = version = _get_version(response.headers)
+    if request.environ.get("swift.source") == "SSC":
+        request.environ["swift.infocache"][COPY_SOURCE] = name, version
+    return response
+
+
+def _require_version(version: str | None, writer: str | None, newest: Answer) -> None:
+    """Raise Swift's 403 response if a file was changed or deleted since `version`, unless `writer` wrote it last."""
+    is_own = writer and newest.headers.get(WRITER) == writer
+    if not is_own and (_get_version(newest.headers) if newest.exists else None) != version:
+        raise HTTPForbidden(body=b"Another host has changed the file since it was opened.")
 
 
 def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable[[History], Folders]:

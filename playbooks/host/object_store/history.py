@@ -13,8 +13,9 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 from urllib.parse import quote
 
 import eventlet
@@ -30,17 +31,17 @@ from swift.common.swob import (
     HTTPServiceUnavailable,
     Request,
     Response,
+    normalize_etag,
     wsgi_to_str,
     wsgify,
 )
 from swift.common.utils import FileLikeIter, Timestamp, closing_if_possible, drain_and_close
 from swift.common.wsgi import make_pre_authed_request
-from swift.obj.server import ObjectController
 from swift.proxy.controllers.base import clear_info_cache, get_container_info
 
-from playbooks.host.folder_protocol import PLACEHOLDER_KEY, WRITER_HEADER
+from playbooks.host.folder_protocol import PLACEHOLDER_KEY
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX, read_accounts
-from playbooks.host.object_store.replicas import Answer, find_newest, list_merged
+from playbooks.host.object_store.replicas import PROMISE_HEADER, RELEASE_HEADER, Answer, find_newest, list_merged
 from playbooks.host.object_store.rings import RINGS
 
 VERSIONS = "versions"
@@ -56,6 +57,8 @@ UNUSED = "govcloud.unused"
 """The key of the WSGI environment that deletes an object without a copy, because no restore can need it."""
 NEWEST = "govcloud.newest"
 """The key of the WSGI environment in which an earlier filter leaves the newest state of the request's object."""
+CONDITION = "govcloud.condition"
+"""The key of the WSGI environment with a function that gets the newest state, and raises to refuse the change."""
 PARTS_SUFFIX = "+segments"
 """The container BUCKET+segments has a marker NAME/UPLOAD for each unfinished upload, and parts NAME/UPLOAD/NUMBER."""
 MULTIPART_SIZE = "X-Object-Sysmeta-Slo-Size"
@@ -64,6 +67,8 @@ DELETION = {"Content-Type": DELETE_MARKER_CONTENT_TYPE, "Content-Length": "0"}
 DISCARDED = {202, 409}
 """Swift's statuses for an upload and a deletion that it discarded, because a replica has a later timestamp."""
 WRITE_ATTEMPTS = 5
+PROMISE_SECONDS, PROMISE_PAUSE_MS = 8, 50
+"""How long a conditional change waits for its turn, and its longest pause between two attempts."""
 PARTS_WAIT_SECONDS = 15
 """How long a change waits for the removal of the replaced parts. The removal then continues in the background."""
 
@@ -153,10 +158,11 @@ class History:
             return HTTPRequestEntityTooLarge()  # Swift would refuse it only after the copy to the history
         account, container, name = split_request_path(request)
         limit = 0 if request.environ.get(UNUSED) else read_history_limit(account)
-        needs_lookup = limit or request.method == "DELETE" or MULTIPART_SIZE in request.headers
+        if condition := _build_condition(request):
+            request.environ[CONDITION] = condition
+        needs_lookup = limit or condition or request.method == "DELETE" or MULTIPART_SIZE in request.headers
         request.environ.setdefault("swift.infocache", {})
-        # A mount must send its write again, so that it is checked against the other host's change.
-        for attempt in range(1 if newest and WRITER_HEADER in request.headers else WRITE_ATTEMPTS):
+        for attempt in range(WRITE_ATTEMPTS):
             if attempt or (needs_lookup and not newest):
                 newest = find_newest(self.app, account, container, name)
             change = Request(request.environ.copy())
@@ -185,11 +191,9 @@ class History:
         """Copy the current version to the history, and give the request its timestamp."""
         account, container, name = split_request_path(request)
         path = f"{account}/{container}/{name}"
-        is_exclusive = request.method == "PUT" and request.headers.get("If-None-Match") == "*"
-        if newest.exists and is_exclusive:
-            raise HTTPPreconditionFailed(request=request)
-        if newest.timestamp and not newest.exists:  # a replica that missed the deletion must not refuse the name
-            request.headers.pop("If-None-Match", None)
+        if condition := request.environ.get(CONDITION):
+            condition(newest)
+            request.headers.pop("If-None-Match", None)  # a replica that missed a deletion must not refuse the name
         if request.method == "PUT" and _is_upload_marker(container, name):
             # Swift refuses to complete an upload that began in the future of its own clock.
             newest = replace(newest, clock_correction=min(0, newest.clock_correction))
@@ -200,14 +204,31 @@ class History:
             self._copy_current(request, path, _choose_timestamp(newest))
         elif limit and not request.environ.get(RESTORING) and get_overflow_mark(account).exists():
             raise HTTPForbidden(body=b"The history is full.")
-        stamp = request.headers["X-Timestamp"] = _choose_timestamp(newest)
+        choose = partial(self._obtain_promise, request, newest) if condition else partial(_choose_timestamp, newest)
+        stamp = request.headers["X-Timestamp"] = choose() if request.method == "DELETE" else _choose_timestamp(newest)
         if is_kept and request.method == "DELETE":
             self._add_version(request, locate_version(path, stamp), build_version_headers(DELETION, stamp), [])
-        # An upload that must not replace anything keeps its start, so that it loses to one that it overlaps.
-        if limit and request.method == "PUT" and request.content_length != 0 and not is_exclusive:
+        if request.method == "PUT" and (condition or (limit and request.content_length != 0)):
+            # Swift calls this after the content, so an upload holds its name only while the replicas commit it.
             request.environ["swift.callback.update_footers"] = lambda footers: footers.update(
-                {"X-Timestamp": max(stamp, _choose_timestamp(newest))}
+                {"X-Timestamp": choose() if condition else max(stamp, choose())}
             )
+
+    def _obtain_promise(self, request: Request, newest: Answer) -> str:
+        """Return a timestamp at which a change's condition is true, and before which no other change can succeed."""
+        look_up = partial(find_newest, self.app, *split_request_path(request))
+        deadline = time.monotonic() + PROMISE_SECONDS
+        while time.monotonic() < deadline:
+            stamp, is_used = _choose_timestamp(newest), False
+            try:
+                request.environ[CONDITION](newest := look_up(headers={PROMISE_HEADER: stamp}))
+                if is_used := not newest.is_refused and newest.timestamp < Timestamp(stamp):
+                    return stamp
+            finally:
+                if not is_used:
+                    look_up(headers={RELEASE_HEADER: stamp})
+            eventlet.sleep(secrets.randbelow(PROMISE_PAUSE_MS) / 1000)
+        raise HTTPServiceUnavailable(body=b"Other requests are changing the object.")
 
     def _copy_current(self, request: Request, path: str, replaced_at: str) -> None:
         reading = make_pre_authed_request(request.environ, "GET", quote(f"/v1/{path}"), headers={"X-Newest": "true"})
@@ -236,28 +257,34 @@ class History:
             raise HTTPForbidden(body=b"The history is full.")
 
 
+def _build_condition(request: Request) -> Callable[[Answer], None] | None:
+    """Return the check of a conditional change. Swift's S3 API itself refuses an upload with any other condition."""
+    if request.method == "PUT" and request.headers.get("If-None-Match") == "*":
+        return _require_free_name
+    if request.method == "DELETE" and request.if_match:
+        return partial(_require_etag, request.if_match)
+    return cast("Callable[[Answer], None] | None", request.environ.get(CONDITION))
+
+
+def _require_free_name(newest: Answer) -> None:
+    if newest.exists:
+        raise HTTPPreconditionFailed(body=b"The object exists.")
+
+
+def _require_etag(accepted: Any, newest: Answer) -> None:
+    etag = newest.headers.get("X-Object-Sysmeta-S3Api-Etag") if get_upload_id(newest) else newest.headers.get("Etag")
+    if newest.exists and normalize_etag(etag) not in accepted:
+        raise HTTPPreconditionFailed(body=b"The object has other content.")
+
+
 def _choose_timestamp(newest: Answer) -> str:
     """Return the present time, unless `newest` is later. The random step keeps two servers from choosing the same."""
-    successor = Timestamp(newest.timestamp.normal, delta=1 + secrets.randbelow(100))
+    successor = Timestamp(max(newest.timestamp, newest.promised).normal, delta=1 + secrets.randbelow(100))
     return str(max(Timestamp(time.time() + newest.clock_correction), successor).internal)
 
 
 def _is_upload_marker(container: str, name: str) -> bool:
     return container.endswith(PARTS_SUFFIX) and not name.rpartition("/")[2].isdigit()
-
-
-def accept_final_timestamps() -> None:
-    """Patch Swift's object server to take an upload's timestamp from the footer that follows its content.
-
-    With the time of its start, a restore would return a version for moments at which nobody could read it yet.
-    """
-    apply_footers = ObjectController._apply_extra_metadata  # noqa: SLF001 - Swift has no hook for this
-
-    def apply_timestamp(server: Any, request: Request, metadata: dict[str, str], footers: Mapping[str, str]) -> None:
-        apply_footers(server, request, metadata, footers)
-        metadata["X-Timestamp"] = footers.get("X-Timestamp", metadata["X-Timestamp"])
-
-    ObjectController._apply_extra_metadata = apply_timestamp  # noqa: SLF001 - as above
 
 
 def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable[[Any], History]:

@@ -1,7 +1,7 @@
 """Makes each replica list the objects that it holds, so that a quorum of listings names every acknowledged object.
 
 An object server records a write in the listing of its own replica, instead of one that the proxy chose. It also
-reports its clock in every answer, and lets a download pause.
+reports its clock in every answer, lets a download pause, and keeps its promises.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from swift.account.backend import AccountBroker
 from swift.common.ring import Ring
 from swift.container.backend import ContainerBroker
 
+from playbooks.host.object_store.promises import Promises
 from playbooks.host.object_store.replicas import ANSWER_SECONDS, CLOCK_HEADER
 from playbooks.host.object_store.rings import RINGS
 from playbooks.host.object_store.settings import load_settings
@@ -26,6 +27,8 @@ def filter_factory(_global_conf: dict[str, str], **_local_conf: str) -> Callable
     ring, replica = Ring(str(RINGS / "storage"), ring_name="container"), load_settings().own.replica
 
     def wrap(server: WsgiApplication) -> WsgiApplication:
+        server = Promises(server)
+
         def redirect_update(environment: dict[str, Any], start_response: Any) -> Any:
             if environment["REQUEST_METHOD"] == "GET":
                 # The proxy or the tunnel ends an unread download. `client_timeout` would also apply to replication.

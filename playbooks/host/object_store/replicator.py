@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import time
 from collections.abc import Callable
@@ -15,6 +16,7 @@ from eventlet.green.http import client
 from swift.obj.replicator import ObjectReplicator
 
 from playbooks.host.object_store.auditor import read_audit_time
+from playbooks.host.object_store.deletions import SyncRecord, read_sync_time, set_aside_outdated_data
 from playbooks.host.object_store.replicas import SETTLED
 from playbooks.host.object_store.rings import write_rings_of
 from playbooks.host.object_store.schedule import Peers, Schedule
@@ -34,8 +36,9 @@ class Replicator(ObjectReplicator):
         self.settings, self.started = load_settings(), time.time()
         self.others = [server for server in self.settings.servers if server != self.settings.own]
         self.peers: Peers = dict.fromkeys(server.name for server in self.others)
-        self.takeover = False
+        self.takeover, self.record = False, SyncRecord()
         self.schedule = Schedule(DEVICE / "objects", self._push)
+        self._read_states()  # the other servers use this one only once its status port is open
         listener = eventlet.listen((self.settings.own.loopback, self.settings.ports["status"]))
         tasks = eventlet.spawn(wsgi.server, listener, self._status, log_output=False), eventlet.spawn(self._watch)
         next_pass = 0.0
@@ -52,10 +55,12 @@ class Replicator(ObjectReplicator):
 
     def _watch(self) -> None:
         while True:
-            states = list(eventlet.GreenPool().imap(self._read_state, self.others))
+            states = self._read_states()
             self.peers = {name: state.get("started") for name, state in zip(self.peers, states, strict=True)}
             if all(state.get("in_sync") and not state["alone"] for state in states):
                 SETTLED.touch()
+                if self.schedule.in_sync(self.peers):
+                    self.record.advance()
             else:
                 SETTLED.unlink(missing_ok=True)
             self._follow_takeover()
@@ -86,6 +91,16 @@ class Replicator(ObjectReplicator):
         finally:
             connection.close()
 
+    def _read_states(self) -> list[dict[str, Any]]:
+        """Return the status of each other server, or restart this one if they show that its data is outdated."""
+        states = list(eventlet.GreenPool().imap(self._read_state, self.others))
+        if set_aside_outdated_data(state.get("in_sync_at", 0) for state in states):
+            print(
+                "This volume is over 30 days behind. Its objects are now in outdated-*, and are refilled.", flush=True
+            )
+            os._exit(1)  # Swift's loop would catch an exception
+        return states
+
     def _read_state(self, server: Server) -> dict[str, Any]:
         connection = client.HTTPConnection(server.loopback, self.settings.ports["status"], timeout=POLL_SECONDS)
         try:
@@ -103,6 +118,7 @@ class Replicator(ObjectReplicator):
             "started": self.started,
             "unreachable": [name for name, started in self.peers.items() if started is None],
             "in_sync": self.schedule.in_sync(self.peers),
+            "in_sync_at": read_sync_time(),
             "free_bytes": max(0, disk.free - disk.total * self.settings.reserve_percent // 100),
             "alone": self.settings.alone or self.takeover,
             "takeover": self.takeover,

@@ -22,8 +22,9 @@ from swift.obj.updater import ObjectUpdater
 
 from playbooks.host.object_store.auditor import Auditor
 from playbooks.host.object_store.bucket_cache import cache_bucket_lookups
-from playbooks.host.object_store.history import accept_final_timestamps
+from playbooks.host.object_store.deletions import keep_undelivered_deletions
 from playbooks.host.object_store.listings import forbid_stale_listings
+from playbooks.host.object_store.promises import accept_final_timestamps
 from playbooks.host.object_store.replicator import Replicator
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload, write_rings
 from playbooks.host.object_store.settings import CONFIGURATION, load_settings
@@ -81,6 +82,7 @@ def main() -> None:
     forbid_handoff_writes()
     forbid_stale_listings()
     accept_final_timestamps()
+    keep_undelivered_deletions()
     link_superseded_files()
     shorten_ring_reload()
     monkey_patch()

@@ -88,7 +88,7 @@ def test_a_close_fails_instead_of_undoing_another_hosts_write(mounts: tuple[Path
 
 
 def test_a_new_file_takes_seven_requests(cluster: Cluster, name: str) -> None:
-    """s3fs looks up NAME and NAME/ twice, and the guard's placeholder once. Only the content's upload follows."""
+    """s3fs looks up NAME and NAME/ twice, and the guard's placeholder once. Each of two uploads adds a promise."""
     files = 10
     with cluster.mount(name, 0) as mount, cluster.count_requests() as counts:
         began = time.monotonic()
@@ -98,7 +98,7 @@ def test_a_new_file_takes_seven_requests(cluster: Cluster, name: str) -> None:
 
     assert (counts["proxy PUT"], counts["object PUT"], counts["container PUT"]) == (2 * files, 6 * files, 6 * files)
     assert counts["proxy HEAD"] // files == 5
-    assert counts["object HEAD"] // files == 3 * 7
+    assert counts["object HEAD"] // files == 3 * 9
     assert max(counts["account HEAD"], counts["container HEAD"]) <= 2 + seconds
 
 
@@ -144,16 +144,6 @@ def test_a_replica_that_is_behind_loses_no_line_and_no_file(
     assert {path.name: path.read_text() for path in (here / "closed").iterdir()} == {"log": "1\n2\n3\n", "scan": "scan"}
 
 
-def test_a_site_without_a_quorum_reads_a_bucket_but_not_a_folder(cluster: Cluster, name: str) -> None:
-    """It cannot know whether its copy is the newest."""
-    bucket = cluster.add_account()
-    for account in (name, bucket):
-        cluster.open_s3(account).put("a", b"a")
-
-    with cluster.without(0, 1):
-        assert [cluster.open_bucket(account, 2).read_head("a", 10).status for account in (name, bucket)] == [503, 200]
-
-
 def test_a_file_from_an_s3_client_opens_in_the_folder(cluster: Cluster, name: str, mounts: tuple[Path, Path]) -> None:
     """S3 has no directories, so the store creates them."""
     cluster.open_s3(name).put("2025/03/scan.pdf", b"%PDF")
@@ -163,7 +153,7 @@ def test_a_file_from_an_s3_client_opens_in_the_folder(cluster: Cluster, name: st
 
 def test_backups_are_listed_exactly_through_a_site_that_missed_writes(cluster: Cluster) -> None:
     """Pruning deletes the data of a snapshot that is not listed, and a deleted lock that is listed stops backups."""
-    name = cluster.add_account(is_folder=True, history=0, bucket=BACKUP_BUCKET)
+    name = cluster.add_account(history=0, bucket=BACKUP_BUCKET)
     store = cluster.open_s3(name, 0, BACKUP_BUCKET)
     for path in ("locks/1", "snapshots/1"):
         store.put(path, b"old")
