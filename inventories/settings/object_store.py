@@ -13,6 +13,7 @@ from topology.derived.applications import list_needs_of_service
 from topology.derived.dependencies import app_account_name, list_store_apps
 from topology.derived.history import list_history_limits
 from topology.derived.service_kind import get_kind_spec, list_databases
+from topology.derived.size_limits import compute_default_size_gb, compute_size_limit_gb
 from topology.kind_names import SERVICE_KIND_NAMES
 from topology.kinds.object_store import PEER_PORTS, PORT, build_replica_model
 from topology.model import Cloud, SiteRole
@@ -70,14 +71,14 @@ def _list_backup_accounts(cloud: Cloud, store: str) -> list[str]:
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     databases = [_database_settings(database) for database in find_takeover_databases(registry, host)]
     needs = list_needs_of_service(registry.cloud, host.service)
-    quotas = {need.storage_name: (need.spec.size_gb or 0) * BYTES_PER_GIB for need in needs}
+    quotas = {need.storage_name: compute_size_limit_gb(registry.cloud, need) * BYTES_PER_GIB for need in needs}
+    for app in list_store_apps(registry.cloud, host.service):
+        quotas[app_account_name(app)] = compute_default_size_gb(registry.service(host)) * BYTES_PER_GIB
     history = {
         name: {"days": limit.days, "bytes": int(limit.gb * BYTES_PER_GIB)}
         for name, limit in list_history_limits(registry.cloud, host.service).items()
     }
     folders = [need.storage_name for need in needs if need.kind == "folder"]
-    # These are read from a quorum too: restic would delete what an outdated listing does not show to be in use.
-    folders += _list_backup_accounts(registry.cloud, host.service)
     return {
         "object_store_cluster": f"{registry.cloud.name}/{host.service}",
         "object_store_port": PORT,

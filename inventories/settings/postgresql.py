@@ -19,6 +19,7 @@ from inventories.settings.monitoring_targets import Targets, build_probe_target,
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed
 from topology.derived.data_flows import list_hosted_databases, list_service_packages
 from topology.derived.durability import needs_second_site
+from topology.derived.size_limits import compute_size_limit_gb
 from topology.derived.timings import compute_patroni_timings
 from topology.kinds.dns import list_proxied_databases
 from topology.kinds.postgresql import POOLER_PORT
@@ -115,9 +116,9 @@ def list_monitoring_targets(registry: HostRegistry, host: PlannedHost) -> Target
 def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed) -> dict[str, Any]:
     """Return the entry of `patroni_databases` for an application's database: its name, owner and resource limits."""
     service, connections = registry.cloud.services[service_name], _count_connections(registry, need)
-    size_mb = need.spec.size_gb * MIB_PER_GIB if need.spec.size_gb else None
+    size_mb = compute_size_limit_gb(registry.cloud, need) * MIB_PER_GIB
     disk_mb = (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB
-    temp_file_mb = max(MIN_TEMP_FILE_MB, min(size_mb or disk_mb, disk_mb // TEMP_FILE_VOLUME_SHARE // connections))
+    temp_file_mb = max(MIN_TEMP_FILE_MB, min(size_mb, disk_mb // TEMP_FILE_VOLUME_SHARE // connections))
     return {
         "name": need.storage_name,
         "owner": need.storage_name,

@@ -22,6 +22,7 @@ from govcloud.text import Text, make_printable
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress
 from operations.restore.service import NoteCallback, RestoreService
 from topology.derived.applications import list_needs_of_service
+from topology.derived.size_limits import compute_size_limit_gb
 
 CHUNK_BYTES, HEAD_BYTES, MAX_NESTING = 1 << 20, 1 << 16, 4
 DECOMPRESSORS: dict[bytes, Callable[[Any], Any]] = {b"\x1f\x8b": gzip.open, b"\xfd7zXZ\0": lzma.open, b"BZh": bz2.open}
@@ -62,10 +63,9 @@ _READ_ERRORS = (
 
 
 def find_size_limit(service: RestoreService, database: str) -> int:
-    """Return the bytes that a database may have: its need's size_gb, or else the size of the service's disk."""
+    """Return the bytes that a database may have."""
     need = next(one for one in list_needs_of_service(service.cloud, service.name) if one.storage_name == database)
-    spec = service.cloud.services[service.name]
-    return (need.spec.size_gb or spec.volume_gb or spec.flavor.disk_gb) << 30
+    return compute_size_limit_gb(service.cloud, need) << 30
 
 
 def decode_head(content: bytes) -> str:

@@ -94,8 +94,8 @@ DISCONNECTED_NEED = _define_rule(
 )
 UNLIMITED_STORAGE = _define_rule(
     "T734",
-    "no size limit is removed. New storage without one on a shared service is a note.",
-    "不得取消已有的容量上限。共用服务上没有上限的新存储只给出提示。",
+    "no `size_gb` is removed. New storage without one on a shared service is a note.",
+    "不得删除已有的 `size_gb`。共用服务上未设置该项的新存储只给出提示。",
 )
 WEAKER_GUARD_RAILS = _define_rule(
     "T735",

@@ -1,4 +1,4 @@
-"""Finds sharp cuts in servers, connection limits, storage limits, quotas and capacity, and storage without a limit."""
+"""Finds sharp cuts in servers, connection limits, storage limits, quotas and capacity, and undeclared size limits."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from topology.changes.change import Harm, TopologyChange, is_sharp_cut, pair_ent
 from topology.changes.rules import SHARP_CUT, UNLIMITED_STORAGE
 from topology.derived.applications import list_applications
 from topology.derived.protection import list_data_needs
+from topology.derived.size_limits import compute_size_limit_gb
 from topology.diagnostics.rules import Path
 from topology.model import Capacity, Quota, Strict
 
@@ -52,9 +53,9 @@ def _describe_cut(owner: str, path: Path, key: str, was: int, now: int) -> Harm:
 
 
 def find_unlimited_storage(change: TopologyChange) -> Iterator[Harm]:
-    """Yield a warning for each database, bucket or folder without a size limit that could now fill a shared service.
+    """Yield a warning for each database, bucket or folder that now relies on the default size limit.
 
-    A new bucket or folder needs a limit only in a store whose other accounts have one.
+    A new bucket or folder is named only in a store whose other accounts have one.
     """
     had_limit = {
         (need.service, need.storage_name): need.spec.size_gb is not None
@@ -71,9 +72,10 @@ def find_unlimited_storage(change: TopologyChange) -> Iterator[Harm]:
         key, name, service = (need.service, need.storage_name), application.current_name, need.service
         is_shared = any(other != application.name for other in users.get(service, ()))
         if need.spec.size_gb is None and had_limit.get(key, is_shared):
+            limit = compute_size_limit_gb(change.after, need)
             message = Text(
-                f"{name} ({need.key}) has no size limit, so it can fill {service} and stop the writes of all its users",
-                f"{name}（{need.key}）没有容量上限，可能占满 {service}，使其所有使用者都无法写入",
+                f"{name} ({need.key}) has no size_gb, so it gets the default limit of {limit:,} GiB in {service}",
+                f"{name}（{need.key}）未设置 size_gb，因此在 {service} 中采用默认上限 {limit:,} GiB",
             )
             rule = UNLIMITED_STORAGE.as_note(when=key not in had_limit)
             yield Harm(rule, (*application.path, "needs", need.key), message, advice)

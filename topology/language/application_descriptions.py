@@ -132,7 +132,9 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "所有实例合计可向 `database` 建立的连接数。",
         ),
         "size_gb": Text(
-            "The size limit in GiB of the database, bucket or folder.", "数据库、存储桶或文件夹的容量上限（GiB）。"
+            "The size limit in GiB of the database, bucket or folder. "
+            "Default: half of a database service's volume, or a quarter of an object store.",
+            "数据库、存储桶或文件夹的容量上限（GiB）。默认为数据库服务数据卷的一半，或对象存储容量的四分之一。",
         ),
         "history_gb": Text(
             "The limit in GiB for the overwritten and deleted files of a bucket or folder; 0 keeps no history. "

@@ -93,7 +93,7 @@ def test_readiness_path_cannot_end_its_lua_string() -> None:
 
 
 def test_each_bucket_and_folder_has_its_own_account_and_quota() -> None:
-    """A need without `size_gb` has the quota 0, which removes an earlier one."""
+    """A need without `size_gb` gets a quarter of the 10 GiB store, in whole GiB."""
     variables = derive_inventory(application_clouds.hosts()).variables["files-east-1"]
 
     assert variables["object_store_buckets"] == {
@@ -101,7 +101,7 @@ def test_each_bucket_and_folder_has_its_own_account_and_quota() -> None:
         "roads_tracker_uploads": "data",
         "roads_portal_docs": "data",
     }
-    assert variables["object_store_quotas"] == {"roads_tracker_uploads": 2**30, "roads_portal_docs": 0}
+    assert variables["object_store_quotas"] == {"roads_tracker_uploads": 2**30, "roads_portal_docs": 2 << 30}
 
 
 def test_takeover_follows_the_databases_of_the_stores_applications() -> None:
