@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no synchronous standby"
           summary_zh: "{{ $labels.instance }} 没有同步备库"
-          action: "Run `govcloud recover` to restore the standby. Until then, commits wait for the DR site under `rpo: 0s`, and are otherwise on one server only."
+          action: "Run `govcloud recover` to restore the standby. Until then, commits wait for the DR site under `rpo: 0s`, or are on one server."
           action_zh: "执行 `govcloud recover` 恢复同步备库。在此之前，`rpo: 0s` 的提交须等待灾备中心，其他提交只保存在一台服务器上。"
           runbook_url: docs/reference/alerts.md#nosynchronousstandby
       - alert: DatabaseDown
