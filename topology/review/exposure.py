@@ -121,7 +121,7 @@ def _find_zone_wide_service_logins(context: ReviewContext) -> Iterator[Problem]:
         for index, opening in enumerate(service.openings):
             zone = context.cloud.zones.get(opening.source)
             is_admin = opening.port in ADMIN_PORTS and opening.protocol == "tcp"
-            # Prometheus and Alertmanager accept any certificate of the cloud, so a department's host could silence alerts.
+            # Prometheus and Alertmanager accept any certificate of the cloud, so any host there could silence alerts.
             is_console = service.kind == "monitoring" and opening.port in {9090, 9093}
             if zone and zone.kind == "tenant" and (is_admin or is_console):
                 message = Text(
