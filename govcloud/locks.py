@@ -62,11 +62,16 @@ def hold_cloud_lock(path: Path, command: str) -> Iterator[None]:
 
 def stop_lock_holder(path: Path, holder: FileLockHolder) -> None:
     """Terminate the process on this machine that holds a lock, kill it if it lingers, and wait until it has let go."""
+
+    def is_released() -> bool:  # A dying process closes its files only some time after /proc stops listing them.
+        with path.open("rb") as file:
+            return try_lock(file.fileno(), shared=True) or read_lock_holder(path) not in {holder, None}
+
     for number in (signal.SIGTERM, signal.SIGKILL):
         if is_holding(path, holder):
             with suppress(ProcessLookupError):
                 os.kill(holder.pid, number)
-            wait_until(lambda: not is_holding(path, holder), STOP_GRACE_S, 0.05)
+            wait_until(is_released, STOP_GRACE_S, 0.05)
 
 
 def is_holding(path: Path, holder: FileLockHolder) -> bool:

@@ -24,9 +24,12 @@ from topology.planning.cluster_state import Tristate
 from topology.planning.steps import PlanKind
 
 HOLDER = """
-import signal, sys, pathlib
+import signal, sys, pathlib, threading
 from govcloud.locks import hold_cloud_lock
 signal.signal(signal.SIGTERM, getattr(signal, sys.argv[3]))
+ballast = b"x" * 200_000_000  # A large process with threads loses its /proc entries well before its locks.
+for _ in range(20):
+    threading.Thread(target=threading.Event().wait, daemon=True).start()
 with hold_cloud_lock(pathlib.Path(sys.argv[1]), sys.argv[2]):
     print(flush=True)
     sys.stdin.read()
