@@ -48,6 +48,20 @@ def test_starter_behaves_the_same_with_and_without_the_safety_keys(tmp_path: Pat
     assert observe(rewrite(path, {"strict": True, "failover": "fast"}, {"sync": "city"})) == starter
 
 
+def test_starter_without_its_size_keeps_a_limit(tmp_path: Path) -> None:
+    """Only the figure differs: the database gets half of the service's disk."""
+    path = write_template(tmp_path, "mycity")[0]
+    starter = observe(path)
+    path.write_text(path.read_text(encoding="utf-8").replace(", size_gb: 5", ""), encoding="utf-8")
+
+    variables, *rest = observe(path)
+
+    assert rest == list(starter[1:])
+    assert 20 * 1024 in {
+        one.get("limits", {}).get("size_mb") for one in variables["records-east-1"]["patroni_databases"]
+    }
+
+
 @pytest.mark.parametrize(("tier", "database"), [({"failover": "lease"}, {}), ({}, {"sync": "none"})])
 def test_weaker_key_changes_the_inventory(tmp_path: Path, tier: dict[str, Any], database: dict[str, Any]) -> None:
     """This is the control of the comparison above."""
