@@ -120,7 +120,10 @@ def build_directory(name: str) -> Entry:
 
 
 def test_a_file_takes_two_requests_and_is_uploaded_once(cluster: Cluster) -> None:
-    """The HEAD looks for a directory of that name. The first entry, a directory here, takes a second one."""
+    """The HEAD looks for a directory of that name. The first entry, a directory here, takes a second one.
+
+    Each replica is asked four times for a new file: for that HEAD, its directory, its state, and a promise.
+    """
     bucket, files = cluster.open_bucket(cluster.add_account(is_folder=True)), 20
 
     def count_load() -> list[int]:
@@ -128,7 +131,7 @@ def test_a_file_takes_two_requests_and_is_uploaded_once(cluster: Cluster) -> Non
             import_entries(bucket, [build_directory("a"), *(build_file(f"a/{n}") for n in range(files))], print)
         return [counts[kind] for kind in ("proxy HEAD", "proxy PUT", "object HEAD", "object PUT")]
 
-    assert count_load() == [files + 2, files + 1, 9 * (files + 1), 3 * (files + 1)]
+    assert count_load() == [files + 2, files + 1, 12 * (files + 1), 3 * (files + 1)]
     assert count_load() == [2 * (files + 1), 0, 6 * (files + 1), 0]
 
 
