@@ -14,6 +14,7 @@ from inventories.settings.object_store import BACKUP_BUCKET, access_key, name_ba
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, list_needs_of_service
 from topology.derived.backup_space import DEFAULT_DAYS
 from topology.derived.durability import needs_second_site
+from topology.derived.size_limits import compute_size_limit_gb
 from topology.kinds import mysql, object_store
 from topology.kinds.dns import list_proxied_databases
 from topology.model import SiteRole
@@ -64,7 +65,7 @@ def _list_databases(registry: HostRegistry, service: str) -> list[dict[str, Any]
             "name": need.storage_name,
             "user": mysql.name_account(need.storage_name),
             "connections": need.spec.connections + AGENT_CONNECTIONS * len(registry.of_service(need.application)),
-            "size_mb": need.spec.size_gb and need.spec.size_gb * MIB_PER_GIB,
+            "size_mb": compute_size_limit_gb(registry.cloud, need) * MIB_PER_GIB,
             "generated_keys": need.spec.generated_keys,
         }
         for need in list_needs_of_service(registry.cloud, service)

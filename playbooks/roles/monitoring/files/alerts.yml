@@ -1111,9 +1111,9 @@ groups:
           summary: "The object store on {{ $labels.instance }} is down or cannot reach another server"
           summary_zh: "{{ $labels.instance }} 上的对象存储已停止或无法连接其他服务器"
           action: >-
-            Run `govcloud recover`. If the server was offline for over 30 days, first delete its objects, or deleted objects reappear. See
+            Run `govcloud recover`. The server catches up by itself when it returns. See
             docs/concepts/files.md#failures
-          action_zh: "执行 `govcloud recover`。若该服务器已离线超过 30 天，须先删除其上的对象，否则已删除的对象会重新出现。参见 docs/concepts/files.md#failures"
+          action_zh: "执行 `govcloud recover`。服务器恢复后会自动追平。参见 docs/concepts/files.md#failures"
           runbook_url: docs/reference/alerts.md#objectserverapart
       - alert: ObjectsLackCopies
         expr: govcloud_objects_in_sync == 0
