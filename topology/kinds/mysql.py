@@ -13,6 +13,7 @@ from topology.derived import application_traffic as traffic
 from topology.derived.applications import list_applications
 from topology.derived.backup_space import COMPRESSION, DAILY_WAL_SHARE, DEFAULT_DAYS, BackupSpace
 from topology.derived.data_flows import list_data_flows
+from topology.derived.durability import needs_second_site
 from topology.derived.need_values import TRUST_STORE_FILE, TRUST_STORE_PASSWORD
 from topology.derived.service_kind import MANAGEMENT, SERVICE, ZONE, KindIngressRule, ServiceDependency, ServiceKindSpec
 from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
@@ -76,9 +77,9 @@ def _find_wrong_shape(cloud: Cloud) -> Iterator[Problem]:
                 "MySQL 组须在同城两个生产中心和一个灾备中心各有一台服务器",
             )
             yield Problem(("services", name, "placement"), message, Text("place it like that", "请按此部署"))
-        if service.sync != "city":
+        if service.sync != "city" and "sync" in service.model_fields_set:
             message = Text("a MySQL commit always waits for a second site", "MySQL 的提交总是等待第二个中心")
-            yield Problem(("services", name), message, Text("add sync: city", "请添加 sync: city"))
+            yield Problem(("services", name), message, Text("remove sync: none", "请删除 sync: none"))
         if service.flavor.ram_gb < MIN_RAM_GB:
             message = Text(
                 f"a MySQL server needs {MIN_RAM_GB} GiB of memory", f"MySQL 服务器需要 {MIN_RAM_GB} GiB 内存"
@@ -179,7 +180,8 @@ def _estimate_backups(volume_gb: int, tier: Tier | None) -> BackupSpace:
 
 def _build_failure_model(cloud: Cloud, name: str) -> tuple[DatabaseModel, Mapping[ServerSlot, HostGroup]]:
     city, dr = (get_placement(cloud, cloud.services[name], role) for role in (SiteRole.ACTIVE, SiteRole.DR))
-    model = DatabaseModel(city, dr, EtcdModel((*city, *dr)), sync=True, strict=True, lease_s=0, group_kind=NAME)
+    strict = needs_second_site(cloud, name)
+    model = DatabaseModel(city, dr, EtcdModel((*city, *dr)), sync=True, strict=strict, lease_s=0, group_kind=NAME)
     return model, group_hosts("database", name, (*city, *dr))
 
 
