@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from stacks.rollout.terminal import Terminal
     from stacks.rollout.workspace import Workspace
     from stacks.store.sharing import PushState
+    from topology.changes.defaults import ChangedDefault
 
     class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
         """The user interface of all deployment phases."""
@@ -263,6 +264,8 @@ class Maintenance:
         for change in data.changes:
             subject, outcome = f"{change.data.name} ({change.data.application})", OUTCOME_DESCRIPTIONS[change.outcome]
             self.terminal.note(Text(f"{subject} will be {outcome.en}", f"{subject} 将{outcome.zh}"))
+        for default in self._find_changed_defaults():
+            self.terminal.note(default.message)
         require_deployable(workspace)
         self.workspace = workspace
 
@@ -348,7 +351,17 @@ class Maintenance:
     ) -> DeploymentPlan:
         """Return the full deployment plan: changes to stacks, hosts and data, and undeclared resources to delete."""
         data, hosts = self.plan_data(retire_data), self._plan_host_changes(stacks.cloud, options)
-        return DeploymentPlan(stacks, hosts, self.prune(options, dry_run=True), data.changes, data.refusal)
+        removed, defaults = self.prune(options, dry_run=True), self._find_changed_defaults()
+        return DeploymentPlan(stacks, hosts, removed, data.changes, data.refusal, defaults)
+
+    def _find_changed_defaults(self) -> list[ChangedDefault]:
+        from govcloud.home import get_state_directory
+        from stacks.rollout.deployed_topology import find_changed_defaults
+        from topology.load import load_cloud
+
+        cloud = load_cloud(self.path)
+        state_folder = get_state_directory(cloud.name, os.environ).folder
+        return find_changed_defaults(cloud, state_folder) if _has_hosts(cloud.name) else []
 
     def _plan_host_changes(self, cloud: str, options: RunOptions) -> list[dict[str, Any]] | None:
         if not _has_hosts(cloud) or (services := _list_selected_services(self.path, options)) == ():

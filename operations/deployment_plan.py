@@ -11,6 +11,7 @@ from govcloud.errors import GateRefused, GovcloudError
 if TYPE_CHECKING:
     from playbooks.controller.application_data import DataChange
     from stacks.rollout.plan import PlanReport
+    from topology.changes.defaults import ChangedDefault
 
 
 @dataclass(frozen=True)
@@ -22,6 +23,7 @@ class DeploymentPlan:
     removed: list[dict[str, str]]
     data: Sequence[DataChange] = ()
     data_refusal: GateRefused | None = None
+    defaults: Sequence[ChangedDefault] = ()
 
     @property
     def exit_code(self) -> int:
@@ -39,4 +41,5 @@ class DeploymentPlan:
             "hosts": self.hosts,
             "removed": self.removed,
             "data": [change.document() for change in self.data],
+            "defaults": [change._asdict() for change in self.defaults],
         }

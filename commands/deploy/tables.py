@@ -37,11 +37,12 @@ _DURATION, _REBOOTED = Text("duration", "用时"), Text("host rebooted", "整台
 
 
 def deployment_plan_tables(plan: DeploymentPlan) -> Iterator[Table]:
-    """Yield the tables of the planned changes to stacks, hosts and the applications' data."""
+    """Yield the tables of the planned changes to stacks, hosts, the applications' data and defaults."""
     from playbooks.controller.application_data import KIND_NAMES, OUTCOME_DESCRIPTIONS
 
     yield from plan_tables(plan.stacks)
     yield affected_servers_table(plan.hosts or ())
+    yield Table((Text("changed default", "默认值变更"),), tuple((one.message,) for one in plan.defaults))
     changes = ((change.data, OUTCOME_DESCRIPTIONS[change.outcome]) for change in plan.data)
     rows = ((data.name, KIND_NAMES[data.kind], data.service, data.application, outcome) for data, outcome in changes)
     yield Table(_DATA_COLUMNS, tuple(rows))

@@ -63,7 +63,7 @@ def preview(
         # Older releases kept no copy of the topology, and `plan` is the command that first fills a new backend.
         is_deployed = bool(report.stacks) and not (report.stacks_to_run or report.failed_stacks)
         if is_deployed and not read_manifest(workspace.home.folder).source:
-            save_deployed_topology(workspace, terminal.note)
+            save_deployed_topology(workspace, terminal.note, defaults=1)
         return report
 
 

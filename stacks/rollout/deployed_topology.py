@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from hashlib import sha256
 from pathlib import Path
@@ -16,10 +17,13 @@ from stacks.rollout.locking import lock_cloud
 from stacks.rollout.workspace import Workspace
 from stacks.store.folder import LOCAL_ONLY_NAMES, TEMPORARY_SUFFIXES
 from topology.addressing.ledger import ledger_path
+from topology.changes.defaults import DEFAULTS_VERSION, ChangedDefault, list_changed_defaults
 from topology.derived.applications import list_applications
 from topology.derived.program_files import read_program_files
 from topology.language.read_once import read_optional_file
 from topology.language.source import LEDGER_SUFFIX, read_sources
+from topology.load import read
+from topology.model import Cloud
 
 TOPOLOGY_FOLDER, MANIFEST_FILE = "topology", "topology.json"
 FOLDER_TOPOLOGY = "."
@@ -38,12 +42,14 @@ class TopologyManifest:
 
     `source` is the topology's file name, FOLDER_TOPOLOGY, or "" if there is no copy. `omitted` maps the files that were
     not copied to a key of OMISSION_REASONS. `replaced` has the SHA-256 of each earlier version of a file, by which
-    another machine tells an outdated file from one that its operator has edited.
+    another machine tells an outdated file from one that its operator has edited. `defaults` is the major version
+    whose defaults the deployment gave to omitted keys.
     """
 
     source: str = ""
     omitted: Mapping[str, str] = field(default_factory=dict)
     replaced: Mapping[str, list[str]] = field(default_factory=dict)
+    defaults: int = 1
 
     @property
     def approvers(self) -> str:
@@ -75,7 +81,7 @@ def read_manifest(state_folder: Path) -> TopologyManifest:
         return TopologyManifest(FOLDER_TOPOLOGY if (folder / "addresses.yaml").exists() else next(sources, ""))
     try:
         stored = json.loads(path.read_bytes())
-        return TopologyManifest(stored["source"], stored["omitted"], stored["replaced"])
+        return TopologyManifest(stored["source"], stored["omitted"], stored["replaced"], int(stored.get("defaults", 1)))
     except (ValueError, KeyError, TypeError) as error:
         raise InputInvalid(
             Text("the record of the deployed topology is corrupt", "已部署拓扑的记录已损坏"),
@@ -83,6 +89,17 @@ def read_manifest(state_folder: Path) -> TopologyManifest:
             where=str(path),
             fix=Text("delete the file and run govcloud deploy", "请删除该文件后执行 govcloud deploy"),
         ) from error
+
+
+def find_changed_defaults(cloud: Cloud, state_folder: Path) -> list[ChangedDefault]:
+    """Return the settings of a deployed cloud that change only because an earlier version deployed it."""
+    manifest, deployed = read_manifest(state_folder), None
+    if manifest.defaults >= DEFAULTS_VERSION:
+        return []
+    with suppress(InputInvalid):
+        deployed = read(state_folder / TOPOLOGY_FOLDER / manifest.source).cloud
+    # Without a readable copy, every omitted key may have been omitted then too.
+    return list_changed_defaults(deployed or cloud, cloud)
 
 
 def collect_topology_files(workspace: Workspace) -> tuple[dict[str, bytes], dict[str, str]]:
@@ -112,7 +129,9 @@ def collect_topology_files(workspace: Workspace) -> tuple[dict[str, bytes], dict
     return {os.path.normpath(name): data for name, data in files.items() if name not in omitted}, omitted
 
 
-def save_deployed_topology(workspace: Workspace, note: Callable[[Text], None]) -> None:
+def save_deployed_topology(
+    workspace: Workspace, note: Callable[[Text], None], defaults: int = DEFAULTS_VERSION
+) -> None:
     """Copy the topology into the state directory, also without a state backend, which may be set later."""
     state_folder, source = workspace.home.folder, workspace.source
     before, previous = read_manifest(state_folder), read_deployed_files(state_folder)
@@ -129,7 +148,8 @@ def save_deployed_topology(workspace: Workspace, note: Callable[[Text], None]) -
         replaced.setdefault(name, set()).add(sha256(data).hexdigest())
     for name, data in files.items():
         replaced.get(name, set()).discard(sha256(data).hexdigest())
-    manifest = TopologyManifest(manifest.source, omitted, {name: sorted(old) for name, old in replaced.items() if old})
+    history = {name: sorted(old) for name, old in replaced.items() if old}
+    manifest = TopologyManifest(manifest.source, omitted, history, defaults)
     # The manifest comes first, so that a crash cannot lose the digest of a replaced file.
     write_atomically(state_folder / MANIFEST_FILE, json.dumps(asdict(manifest), sort_keys=True))
     for name in previous.keys() - files.keys():
