@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from stacks.rollout.workspace import Workspace
     from stacks.store.sharing import PushState
     from topology.changes.defaults import ChangedDefault
+    from topology.model import Cloud
 
     class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
         """The user interface of all deployment phases."""
@@ -241,6 +242,16 @@ def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None
     return verify_services(variables, cloud.credentials, only=services, run_on_host=runner)
 
 
+def require_achievable_rpo(cloud: Cloud) -> None:
+    """Raise GateRefused for a setting that contradicts `rpo: 0s`. Recovery must still load such a topology."""
+    from topology.review.context import ReviewContext
+    from topology.review.objectives import find_zero_rpo_contradictions
+
+    for problem in find_zero_rpo_contradictions(ReviewContext(cloud)):
+        where = ".".join(map(str, problem.path))
+        raise GateRefused(problem.message, code="rpo-contradicted", where=where, fix=problem.fix)
+
+
 @dataclass
 class Maintenance:
     """Maintenance of running hosts during `plan` and `deploy`: rolling changes, reimaging, patching and pruning."""
@@ -251,13 +262,14 @@ class Maintenance:
     workspace: Workspace | None = None  # the topology being deployed, once it has passed the gate
 
     def require_deployable(self, retire_data: frozenset[str], workspace: Workspace) -> None:
-        """Raise GateRefused if the deployment would drop application data or fails the preflight checks.
+        """Raise GateRefused if the deployment would drop application data, break an RPO of 0 or fail the preflight.
 
         Data that `retire_data` names may be dropped from the topology.
         """
         from health.preflight.preflight import require_deployable
         from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
 
+        require_achievable_rpo(workspace.cloud)
         forget_destroyed_data(workspace.home)
         data = plan_data_changes(workspace.cloud, workspace.home, retire_data)
         data.require_allowed()

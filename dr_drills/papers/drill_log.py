@@ -58,6 +58,8 @@ ACTION_LABELS = {
     StepAction.DEMOTE_DR: Text("Demote the DR database", "将灾备中心数据库降为备库"),
     StepAction.ATTACH_CITY: Text("Make the active sites follow the DR site", "使生产中心从灾备中心复制数据"),
     StepAction.PROMOTE_CITY: Text("Promote the active site's database", "将生产中心数据库提升为主库"),
+    StepAction.FORCE_CITY: Text("Force the promotion of an active site's database", "强制提升生产中心数据库"),
+    StepAction.ATTACH_DR: Text("Make the DR site follow the active sites", "使灾备中心从生产中心复制数据"),
     StepAction.COMPARE_FORKS: Text("Compare the diverged timelines", "比对分叉的时间线"),
     StepAction.REBUILD_CITY: Text("Rebuild the active sites' databases", "重建生产中心数据库"),
     StepAction.SAVE_DIVERGED: Text("Save the diverged writes", "保存分叉之后的写入"),

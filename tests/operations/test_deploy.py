@@ -12,15 +12,17 @@ import pytest
 
 from commands.deploy.plays import PlayTerminal
 from govcloud.console import Console
-from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.text import Text
-from operations.deploy import DeployReport, HostOptions, deploy
+from operations.deploy import DeployReport, HostOptions, Maintenance, deploy, require_achievable_rpo
 from operations.maintenance.rollout import HostRollout
 from playbooks.controller.report import ConfigureReport, HostResult, HostVerdict
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackPlan, StackStatus
 from stacks.rollout.report import RunReport
 from stacks.rollout.run import JobResult, JobVerdict
+from tests.inventories import clouds
+from topology.model import Cloud
 
 BUILT = RunReport("city", "deploy", ("east",), (), (), 1.0)
 DONE = ConfigureReport("city", (HostResult("a", "east", HostVerdict.CONFIGURED),), (), 1.0)
@@ -218,3 +220,16 @@ def test_hosts_on_another_release_are_left_to_the_reimaging(phases, monkeypatch)
 
     assert skipped == {"configure": {"old"}, "reimage": set(), "patch": set()}
     assert phases["called"] == ["build", "verify"]
+
+
+def test_deployment_that_contradicts_an_rpo_of_zero_is_refused() -> None:
+    """An operator who skips `validate` would otherwise get a primary that commits alone."""
+    data = clouds.topology()
+    require_achievable_rpo(Cloud.model_validate(data))
+    data["services"]["citizen-db"]["sync"] = "none"
+    workspace = SimpleNamespace(cloud=Cloud.model_validate(data))
+
+    with pytest.raises(GateRefused) as refusal:
+        Maintenance(Path("city.yaml"), None).require_deployable(frozenset(), workspace)
+
+    assert (refusal.value.code, refusal.value.where) == ("rpo-contradicted", "services.citizen-db.sync")

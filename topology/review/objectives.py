@@ -18,7 +18,7 @@ MAX_RPO_BY_LEVEL = {level: LEVELS[level].most_rpo for level in (6, 5)}
 """The maximum RPO in seconds per GB/T 20988 level (informative annex), where editions and interpretations agree."""
 
 
-def _find_zero_rpo_contradictions(context: ReviewContext) -> Iterator[Problem]:
+def find_zero_rpo_contradictions(context: ReviewContext) -> Iterator[Problem]:
     for name, declared in context.cloud.tiers.items():
         if declared.strict is False and not declared.rpo:
             message = Text(
@@ -153,7 +153,7 @@ OBJECTIVE_REVIEWS = (
         "T521",
         "Zero data loss (rpo: 0s) requires a write to reach a second site before it is acknowledged.",
         "不丢数据（rpo: 0s）要求写入在确认之前已到达第二个中心。",
-        _find_zero_rpo_contradictions,
+        find_zero_rpo_contradictions,
     ),
     warning_rule(
         "T525",
