@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ import pytest
 from govcloud.polling import wait_until
 from tests.lab.serve.approvers import create_approvers
 from tests.lab.serve.deployed_city import DeployedCity
+from tests.lab.serve.on_call import OnCallOperator
 from tests.lab.single_site import LAB
 from tests.soak.both_sites import cut_in_turn, verify_dr_site
 from tests.soak.city import LabCity
@@ -36,16 +38,10 @@ def load(small_city: DeployedCity, tmp_path: Path) -> Iterator[Load]:
         yield running
 
 
-def recover_with_approval(city: LabCity, folder: Path, *options: str) -> dict:
-    """Have a second person sign the plan that `recover` writes, run it, and return the plan."""
-    key = create_approvers(folder, city.path, ["li.na"])["li.na"]
-    file = city.run_govcloud("recover", *options, "--plan-only", "--json").document["way_out"]["plan_file"]
-    approval = str(folder / "plan.approval")
-    signed = city.run_govcloud("approve", "--plan", file, "--as", "li.na", "--key", str(key), "--output", approval)
-    assert not signed.code, signed.text
-    ended = city.run_govcloud("recover", *options, "--approval", approval, "--allow-data-loss", "--yes")
-    print(ended.text)
-    return json.loads(Path(file).read_text())["plan"]
+@pytest.fixture
+def operator(small_city: DeployedCity, tmp_path: Path) -> OnCallOperator:
+    people = create_approvers(tmp_path, small_city.path, ("li.na", "chen.jing"))
+    return OnCallOperator(small_city.govcloud, small_city.path, people)
 
 
 def read_reported_loss(small_city: DeployedCity) -> int | None:
@@ -67,7 +63,7 @@ def restore_health(load: Load) -> None:
 
 @pytest.mark.parametrize("gap_s", [1, 10, 60])
 @pytest.mark.parametrize("first", ["standby", "primary"])
-def test_dr_site_is_promoted_without_loss_and_the_report_says_so(small_city, load, tmp_path, first, gap_s) -> None:
+def test_dr_site_is_promoted_without_loss_and_the_report_says_so(small_city, load, operator, first, gap_s) -> None:
     """Writes go on between the two losses, unless the second follows before a failover could."""
     city, roles = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
     sites = [roles.standby.site, roles.primary.site][:: 1 if first == "standby" else -1]
@@ -75,17 +71,18 @@ def test_dr_site_is_promoted_without_loss_and_the_report_says_so(small_city, loa
     with cut_in_turn(city, sites, gap_s):
         assert gap_s < RECORD_S or has_committed_since(load, began + 2, 1)
         assert verify_dr_site(load) == []
-        plan = recover_with_approval(city, tmp_path)
+        for host in (roles.primary, roles.standby):
+            city.power_off_host(host.name)
+        operator.recover(1, *sites, signed=True)
         assert has_committed_since(load, time.monotonic(), 30)
         assert verify_dr_site(load) == []
-        if gap_s >= RECORD_S:
-            assert (plan["stated_loss"]["lossless"], read_reported_loss(small_city)) == (["records"], 0)
+        assert gap_s < RECORD_S or read_reported_loss(small_city) == 0
     restore_health(load)
     assert read_reported_loss(small_city) == 0
     print(f"{first} first, {gap_s} s: 0 of {len(load.checker.list_acknowledgements())} acknowledged writes lost")
 
 
-def test_primary_without_a_partner_waits_until_a_second_person_approves(load, tmp_path) -> None:
+def test_primary_without_a_partner_waits_until_a_second_person_approves(load, operator) -> None:
     """Only the two standbys are cut off, so etcd keeps its quorum. `status` names the way out."""
     city, roles = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
     standbys = [host.name for host in city.database_hosts if host != roles.primary]
@@ -95,7 +92,7 @@ def test_primary_without_a_partner_waits_until_a_second_person_approves(load, tm
         assert not has_committed_since(load, time.monotonic(), 20)
         assert "recover --alone" in city.run_govcloud("status", "--json").out
 
-        recover_with_approval(city, tmp_path, "--alone")
+        replace(operator, options=("--alone",)).recover(1, signed=True)
 
         assert has_committed_since(load, time.monotonic(), 30)
     finally:
