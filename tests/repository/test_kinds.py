@@ -61,8 +61,10 @@ def test_kind_without_files_is_told_each_of_them() -> None:
 
 @pytest.mark.parametrize("kind", [name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database])
 def test_database_kind_has_every_plan(kind: str) -> None:
-    """Otherwise a drill or a recovery of a cloud with that kind would fail."""
-    assert all(select_rules(plan, kind) for plan in PlanKind)
+    """Otherwise a drill or a recovery of a cloud with that kind would fail. A group never needs to finish a failback."""
+    unused = {PlanKind.FINISH_FAILBACK} if get_kind_spec(kind).elects_in_group else set()
+
+    assert all(select_rules(plan, kind) for plan in set(PlanKind) - unused)
 
 
 @pytest.mark.parametrize(
