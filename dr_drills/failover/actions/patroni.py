@@ -109,7 +109,7 @@ def promote_dr(tools: ActionTools, state: ClusterState, context: PlanContext, st
     """Promote the DR standby cluster, and discard earlier timeline comparisons because a new timeline begins."""
     del state, context
     tools.record_evidence(tools.service_evidence.with_fork_result(forked=None).with_saved(None))
-    # After a planned move, commits go on waiting for a second site, which is then an active one.
+    # After a planned move, commits still wait for a second site, which is then an active one.
     waiver = {WAIVER: True} if step.rule.consent is RequiredApproval.SECOND_PERSON else {}
     send_patroni_request(
         tools,

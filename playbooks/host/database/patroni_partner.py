@@ -114,7 +114,7 @@ class SecondSiteGuard:
         return self._prepare()
 
     def process(self) -> None:
-        """Let Patroni choose the synchronous standbys of this primary, and keep the record in step with that."""
+        """Let Patroni choose the synchronous standbys of this primary, and update the record to match."""
         if not self._postgresql.is_primary():
             self._process()
             return
@@ -158,7 +158,7 @@ class SecondSiteGuard:
         It replays the record only after all earlier WAL, and each later commit waits for it.
         """
         senders = (one for one in self._list_senders() if one.is_streaming and one.member in self._other_cluster)
-        # Another DR site cannot take over, because the first one would go on believing its record.
+        # Another DR site cannot take over, because the first one would continue to believe its record.
         sender = next((one for one in senders if not self._record or one.slot == self._record.slot), None)
         if not sender or self._record == (record := PartnerRecord(sender.member, sender.slot, is_complete=True)):
             return

@@ -25,7 +25,7 @@ govcloud_pg:
       pg_is_in_recovery()::int AS in_recovery
   metrics:
     - weak_commit_settings: {usage: GAUGE, description: Settings of synchronous_commit with which a commit waits for no standby}
-    - synchronous_standbys: {usage: GAUGE, description: "Standbys that commits wait for, or 0 while the DR site stands in"}
+    - synchronous_standbys: {usage: GAUGE, description: "Standbys that commits wait for, or 0 while commits wait for the DR site"}
     - endangered_slots: {usage: GAUGE, description: Replication slots whose WAL is removed or about to be}
     - archive_wait_seconds: {usage: GAUGE, description: Age of the oldest WAL segment that is not archived}
     - replay_lag_bytes: {usage: GAUGE, description: WAL that the slowest standby was sent and has not replayed}
