@@ -71,6 +71,8 @@ class MarkerTable:
             with open_connection(
                 self.login, self.credentials, self.timeout_s, writes=True, target_session_attrs="read-write"
             ) as connection:
+                # No timeout ends the wait for a standby. The first acknowledged marker replicates the table with it.
+                connection.execute("SET LOCAL synchronous_commit = local")
                 return work(connection)
         except psycopg.Error as error:
             message = " ".join(str(error).split())

@@ -129,6 +129,18 @@ def test_hanging_commit_times_out_and_frees_its_session(server: Server) -> None:
     server.wait_until("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", 0)
 
 
+@pytest.mark.timeout(60)
+def test_marker_table_does_not_wait_for_a_missing_standby(server: Server) -> None:
+    """`recover` creates the table before its plan, which may be what lets commits finish again."""
+    server.require_missing_standby(wanted=True)
+    tables, exists = MarkerTables(build_fleet(server.port), KEYS, RUN), "SELECT to_regclass('{}') IS NOT NULL"
+
+    tables.prepare()
+    assert server.admin(exists.format(get_marker_table_name(RUN))) == [(True,)]
+    tables.delete_markers()
+    assert server.admin(exists.format(get_marker_table_name(RUN))) == [(False,)]
+
+
 def test_rejected_write_is_refused(server: Server) -> None:
     """The table is missing, so the write certainly had no effect; it succeeds once the table exists."""
     one = client(ClientKind.WRITER, server.port)
