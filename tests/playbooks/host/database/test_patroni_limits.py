@@ -49,7 +49,7 @@ def cluster() -> Iterator[SharedCluster]:
 
 
 def test_full_database_is_read_only_until_space_is_freed(cluster: SharedCluster) -> None:
-    """A session that was open cannot continue to write. The database without a limit is unaffected."""
+    """A session that was open cannot continue to write. The database with the default limit is unaffected."""
     assert cluster.run_timer()[OVER_LIMIT] == 0
     with cluster.log_in(LIMITED) as session:
         session.execute(fill(10).encode())
@@ -59,7 +59,7 @@ def test_full_database_is_read_only_until_space_is_freed(cluster: SharedCluster)
 
     limit = metrics[f'govcloud_database_limit_bytes{{database="{LIMITED}"}}']
     assert metrics[f'govcloud_database_size_bytes{{database="{LIMITED}"}}'] > limit == 12 << 20
-    assert (metrics[OVER_LIMIT], cluster.run_timer()[OVER_LIMIT], len(metrics)) == (1, 1, 5)
+    assert (metrics[OVER_LIMIT], cluster.run_timer()[OVER_LIMIT], len(metrics)) == (1, 1, 6)
     assert cluster.query(LIMITED, "SELECT count(*) FROM filler") == 10
     with pytest.raises(psycopg.errors.ReadOnlySqlTransaction):
         cluster.query(LIMITED, fill(1))
