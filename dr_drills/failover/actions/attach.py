@@ -76,8 +76,8 @@ def build_attach_transaction(keys: PatroniKeys, source: dict[str, Any], **more: 
     """Return the etcd transaction that makes a stopped cluster a standby of `source` and clears its leader key."""
     settings = {**keys.get_json("config"), "standby_cluster": source, **more}
     settings.pop("pause", None)  # The pause kept databases from starting before their upstream was configured.
-    config, leader, failover = (
-        encode_base64(build_key_path(keys.scope, name)) for name in ("config", "leader", "failover")
+    config, leader, failover, failsafe = (
+        encode_base64(build_key_path(keys.scope, name)) for name in ("config", "leader", "failover", "failsafe")
     )
     return {
         "compare": [build_revision_check(config, keys.entries["config"].revision)],
@@ -85,5 +85,7 @@ def build_attach_transaction(keys: PatroniKeys, source: dict[str, Any], **more: 
             {"requestPut": {"key": config, "value": encode_base64(json.dumps(settings))}},
             {"requestDeleteRange": {"key": leader}},
             {"requestDeleteRange": {"key": failover}},
+            # Patroni elects only a member of this list, and none while a node outside it has more WAL.
+            {"requestDeleteRange": {"key": failsafe}},
         ],
     }

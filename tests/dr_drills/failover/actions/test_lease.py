@@ -192,8 +192,8 @@ def test_keys_are_read_from_responding_member(store: ProbeClient) -> None:
 
 
 def test_attached_cluster_becomes_standby_without_leader(store: ProbeClient) -> None:
-    """The lease and old failover keys are deleted, and other settings are kept."""
-    hold(store, config={"ttl": 20}, leader=city.PRIMARY, failover={"leader": "x"}, sync=SYNC)
+    """The lease and the old failover and failsafe keys are deleted, and other settings are kept."""
+    hold(store, config={"ttl": 20}, leader=city.PRIMARY, failover={"leader": "x"}, sync=SYNC, failsafe={"x": "url"})
     read = held(store)
 
     assert run_transaction(store, LOOPBACK, build_attach_transaction(read, {"host": "10.0.0.3"}))
