@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import hmac
+import json
 import secrets
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -37,6 +38,19 @@ REVOKE_ACCESS = """
 ALTER ROLE {loader} NOLOGIN PASSWORD NULL;
 SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = '{loader}';
 BEGIN; REASSIGN OWNED BY {loader} TO {owner}; DROP OWNED BY {loader}; COMMIT;
+"""
+RESULT_SETTINGS = (
+    "timezone|timezone_abbreviations|datestyle|intervalstyle|extra_float_digits|bytea_output|xmlbinary"
+    "|default_text_search_config|lc_numeric|lc_time|transform_null_equals"
+)
+"""The settings, besides the search path and an application's own, on which the value of an expression can depend."""
+# A member of a role does not inherit its settings. Those for one database come last, because they take precedence.
+OWNER_SETTINGS = f"""
+SELECT coalesce(json_agg(option_name || '=' || option_value ORDER BY setdatabase), '[]')
+FROM pg_db_role_setting, pg_options_to_table(setconfig), pg_database d
+WHERE datname = current_database() AND setrole = datdba AND setdatabase IN (0, d.oid)
+AND option_name ~* '^({RESULT_SETTINGS})$|^(?!govcloud[.]|plpgsql[.]).*[.]'
+AND option_name NOT IN (SELECT name FROM pg_settings WHERE context <> 'user')
 """
 ITERATIONS = 4096
 
@@ -70,21 +84,28 @@ def find_application_owner(server: Server, database: str) -> tuple[str, str] | N
     return (oid, name) if oid else None
 
 
+def read_owner_settings(server: Server, database: str) -> tuple[str, ...]:
+    """Return the owner's own settings that a session of another role needs to compute the same values."""
+    return tuple(json.loads(server.ask(OWNER_SETTINGS, database)))
+
+
 @contextmanager
 def open_access(server: Server, database: str) -> Iterator[DatabaseAccess]:
     """Yield the psql login for loading restored data into a database.
 
     An application's database gets a temporary unprivileged role. Any other database is loaded as the superuser.
     """
+    settings = read_owner_settings(server, database)
     if (found := find_application_owner(server, database)) is None:
-        yield DatabaseAccess(server.address(database))
+        yield DatabaseAccess(server.address(database), settings=settings)
         return
     # One name for each owner, so that the remains of a killed restore never get another application's rights.
     names, password = {"loader": f"govcloud_loader_{found[0]}", "owner": found[1]}, secrets.token_hex(24)
     port = server.ask(GRANT_ACCESS.format(**names, verifier=build_verifier(password)) + "SHOW port", database)
     try:
         login = ["-h", "127.0.0.1", "-p", port, "-U", names["loader"], "-w"]
-        yield DatabaseAccess([*server.address(database), *login], {"PGPASSWORD": password, "PGSSLMODE": "require"})
+        environment = {"PGPASSWORD": password, "PGSSLMODE": "require"}
+        yield DatabaseAccess([*server.address(database), *login], environment, settings)
     finally:
         # The load has been committed or not by now, and a failure to clean up must not change what is reported.
         with suppress(Failed):

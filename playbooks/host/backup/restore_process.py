@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -12,11 +13,12 @@ from threading import Event, Thread
 from typing import Any
 
 ENCRYPTION_CONFIG_DIR = Path("/etc/pgbackrest/conf.d")
-# The text form of a row must not depend on the settings of either server. A query ends with its client.
-SESSION_SETTINGS = (
-    "TimeZone=UTC DateStyle=ISO IntervalStyle=postgres extra_float_digits=1 bytea_output=hex lock_timeout=10s"
-    " client_connection_check_interval=1s"
-)
+TEXT_FORM = ("TimeZone=UTC", "DateStyle=ISO", "IntervalStyle=postgres", "extra_float_digits=1", "bytea_output=hex")
+"""The settings for dumps and checksums: the text form of a row must not depend on the settings of either server."""
+SET_TEXT_FORM = "".join(f"SET {setting}; " for setting in TEXT_FORM)
+LOAD_SETTINGS = ("lock_timeout=10s", "client_connection_check_interval=1s")
+"""The settings for loading. TEXT_FORM would change the results of checks, generated columns and materialized views."""
+SESSION_SETTINGS = " ".join((*TEXT_FORM, *LOAD_SETTINGS))
 STALL_SECONDS = 900.0
 MEASURE_SECONDS = 5.0
 RESTORE_PROCESSES = max(2, min(8, os.cpu_count() or 1))
@@ -74,12 +76,14 @@ def kill_on_stall(process: subprocess.Popen[Any], name: str, measure: Measure) -
         raise Stalled(f"{name} made no progress for {STALL_SECONDS:g} s")
 
 
+def format_options(*settings: str) -> str:
+    """Return the value of PGOPTIONS for settings of the form NAME=VALUE. A later one overrides an earlier one."""
+    return " ".join("-c " + re.sub(r"[\s\\]", r"\\\g<0>", setting) for setting in settings)
+
+
 def start(argv: Sequence[str | Path], **options: Any) -> subprocess.Popen[str]:
     """Start a program with pipes on its standard streams; `options` are further arguments of Popen."""
-    environment = os.environ | {
-        "LC_ALL": "C",
-        "PGOPTIONS": " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split()),
-    }
+    environment = os.environ | {"LC_ALL": "C", "PGOPTIONS": format_options(*SESSION_SETTINGS.split())}
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     return subprocess.Popen(argv, text=True, env=environment, **(pipes | options))
 
