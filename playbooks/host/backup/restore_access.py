@@ -1,4 +1,4 @@
-"""Gives a restore an unprivileged login for loading into an application's database.
+"""Gives a restore an unprivileged login for loading into a database.
 
 Loading evaluates the database's own constraints, indexes and triggers, which a department wrote. SET ROLE would not
 confine them, because a function can reset it. So the session itself has no more rights than the database's owner.
@@ -11,12 +11,13 @@ import hashlib
 import hmac
 import json
 import secrets
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from typing import Any
 
 from playbooks.host.backup.restore_process import Failed
-from playbooks.host.backup.restore_tables import PSQL, Server, literal
+from playbooks.host.backup.restore_tables import KEPT, PSQL, Server, literal
 
 APPLICATION_COMMENT = "application role managed by govcloud"
 """The comment by which patroni_databases.py marks the role of a department's application."""
@@ -32,6 +33,7 @@ ALTER ROLE {loader} LOGIN BYPASSRLS PASSWORD '{verifier}';
 GRANT {owner} TO {loader};
 GRANT SET ON PARAMETER session_replication_role TO {loader};
 GRANT SELECT ON pg_largeobject TO {loader};
+SELECT 'GRANT ALL ON SCHEMA {kept} TO {loader}' WHERE to_regnamespace('{kept}') IS NOT NULL \\gexec
 COMMIT;
 """
 REVOKE_ACCESS = """
@@ -51,6 +53,36 @@ FROM pg_db_role_setting, pg_options_to_table(setconfig), pg_database d
 WHERE datname = current_database() AND setrole = datdba AND setdatabase IN (0, d.oid)
 AND option_name ~* '^({RESULT_SETTINGS})$|^(?!govcloud[.]|plpgsql[.]).*[.]'
 AND option_name NOT IN (SELECT name FROM pg_settings WHERE context <> 'user')
+"""
+UNPRIVILEGED_OWNER = """
+SELECT datdba, datdba::regrole FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = {} AND NOT rolsuper
+"""
+# Without a function of its own, a role can have code run only by a check or a trigger: all other expressions that a
+# load evaluates must be immutable.
+NEEDS_SUPERUSER = """
+WITH objects (catalog, id, owner, schema) AS (
+    SELECT tableoid, oid, relowner, relnamespace FROM pg_class WHERE relkind NOT IN ('i', 'I', 't')
+    UNION ALL SELECT tableoid, oid, proowner, pronamespace FROM pg_proc
+    UNION ALL SELECT tableoid, oid, typowner, typnamespace FROM pg_type WHERE typrelid = 0 AND typarray <> 0
+    UNION ALL SELECT tableoid, oid, nspowner, oid FROM pg_namespace
+    UNION ALL SELECT DISTINCT tableoid, 16384::oid, lomowner, 0::oid FROM pg_largeobject_metadata
+    UNION ALL SELECT tableoid, oid, defaclrole, 0 FROM pg_default_acl
+    UNION ALL SELECT tableoid, oid, pubowner, 0 FROM pg_publication
+    UNION ALL SELECT tableoid, oid, srvowner, 0 FROM pg_foreign_server
+), made AS (
+    SELECT catalog, id, rolsuper, rolsuper OR NOT pg_has_role(datdba, owner, 'USAGE') AS is_foreign,
+        catalog = 'pg_class'::regclass AND id = ANY ({tables}) AS is_chosen
+    FROM objects JOIN pg_roles r ON r.oid = owner, pg_database
+    WHERE datname = current_database() AND id >= 16384 AND schema::regnamespace::text !~ '^pg_(toast_)?temp_'
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (catalog, id, 'e'))
+)
+SELECT bool_and(rolsuper) FILTER (WHERE is_chosen) IS TRUE
+    OR bool_or(is_foreign) FILTER (WHERE is_chosen OR cardinality({tables}) = 0) AND NOT EXISTS (
+    SELECT FROM made WHERE NOT rolsuper AND (catalog = 'pg_proc'::regclass
+    OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = id AND tgenabled IN ('A', 'R'))
+    OR EXISTS (SELECT FROM pg_constraint, regexp_matches(conbin::text, ':(?:op)?funcid ([0-9]+)', 'g') AS called
+        JOIN pg_proc p ON p.oid = called[1]::oid WHERE id IN (conrelid, contypid) AND provolatile <> 'i')))
+FROM made
 """
 ITERATIONS = 4096
 
@@ -89,19 +121,43 @@ def read_owner_settings(server: Server, database: str) -> tuple[str, ...]:
     return tuple(json.loads(server.ask(OWNER_SETTINGS, database)))
 
 
-@contextmanager
-def open_access(server: Server, database: str) -> Iterator[DatabaseAccess]:
-    """Yield the psql login for loading restored data into a database.
+def needs_superuser(server: Server, database: str, tables: Iterable[str] = ()) -> bool:
+    """Return whether only a superuser can load a database, or these tables of it, and can do so safely.
 
-    An application's database gets a temporary unprivileged role. Any other database is loaded as the superuser.
+    That is so for a superuser's tables, and for objects of others than the database's owner if no unprivileged role
+    has any code that the load would run.
     """
+    chosen = f"ARRAY[{', '.join(f'to_regclass({literal(name)})' for name in tables)}]::oid[]"
+    return server.ask(f"SET jit = off; {NEEDS_SUPERUSER.format(tables=chosen)}", database) == "t"
+
+
+def find_loading_owner(server: Server, database: str, request: Mapping[str, Any]) -> tuple[str, str] | None:
+    """Return the OID and quoted name of the role with whose rights a request is loaded, or None for the superuser.
+
+    The request's `needs_superuser` describes the source. It never counts for an application's database.
+    """
+    if found := find_application_owner(server, database):
+        return found
+    if request.get("action") == "replace-rows":  # the rows meet the live definitions
+        is_privileged = needs_superuser(server, database, request["tables"])
+    else:
+        is_privileged = request.get("needs_superuser", False)
+    oid, _, name = server.ask(UNPRIVILEGED_OWNER.format(literal(database))).partition("|")
+    return (oid, name) if oid and not is_privileged else None
+
+
+@contextmanager
+def open_access(server: Server, database: str, request: Mapping[str, Any]) -> Iterator[DatabaseAccess]:
+    """Yield the login for loading a request into a database: a temporary role, unless it takes the superuser."""
     settings = read_owner_settings(server, database)
-    if (found := find_application_owner(server, database)) is None:
+    if (found := find_loading_owner(server, database, request)) is None:
         yield DatabaseAccess(server.address(database), settings=settings)
         return
     # One name for each owner, so that the remains of a killed restore never get another application's rights.
     names, password = {"loader": f"govcloud_loader_{found[0]}", "owner": found[1]}, secrets.token_hex(24)
-    port = server.ask(GRANT_ACCESS.format(**names, verifier=build_verifier(password)) + "SHOW port", database)
+    port = server.ask(
+        GRANT_ACCESS.format(**names, kept=KEPT, verifier=build_verifier(password)) + "SHOW port", database
+    )
     try:
         login = ["-h", "127.0.0.1", "-p", port, "-U", names["loader"], "-w"]
         environment = {"PGPASSWORD": password, "PGSSLMODE": "require"}

@@ -17,9 +17,9 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from playbooks.host.backup.restore_access import DatabaseAccess, find_application_owner, open_access
+from playbooks.host.backup.restore_access import DatabaseAccess, find_loading_owner, open_access
 from playbooks.host.backup.restore_leases import freeze_leases
-from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill_on_stall
+from playbooks.host.backup.restore_process import LOAD_SETTINGS, SET_TEXT_FORM, Failed, format_options, kill_on_stall
 from playbooks.host.backup.restore_tables import (
     KEPT,
     LIVE,
@@ -110,7 +110,7 @@ def build_assertion(condition: str, otherwise: str) -> str:
 
 def build_checksum_checks(tables: dict[str, Any]) -> str:
     # The query is not part of the assertion, because PL/pgSQL would not run it in parallel.
-    return f"SET search_path = pg_catalog; {PARALLEL_SCAN};\n" + "".join(
+    return f"SET search_path = pg_catalog; {SET_TEXT_FORM}{PARALLEL_SCAN};\n" + "".join(
         f"{query} \\gset\nSET govcloud.result = :'result';\n"
         + build_assertion(
             f"current_setting('govcloud.result')::jsonb ->> 'checksum' = {literal(tables[name]['checksum'])}",
@@ -120,16 +120,16 @@ def build_checksum_checks(tables: dict[str, Any]) -> str:
     )
 
 
-def run_in_transaction(server: Server, database: str, before: str, dump: Iterable[bytes], after: str) -> None:
-    """Run the SQL script `before`, then the dump, then a closing SQL script, all in one transaction."""
+def run_in_transaction(server: Server, request: dict[str, Any], before: str, dump: Iterable[bytes], after: str) -> None:
+    """Run the SQL script `before`, the dump and a closing SQL script in one transaction of the request's database."""
     first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
-    with open_access(server, database) as access:
+    with open_access(server, request["database"], request) as access:
         feed_program(server, access, access.psql, chain([first.encode()], dump, [last.encode()]))
 
 
 def feed_program(server: Server, access: DatabaseAccess, argv: list[str], chunks: Iterable[bytes]) -> None:
     """Run psql or pg_restore on `chunks` for as long as the server works. It is killed if the chunks break off."""
-    options = " ".join(f"-c {setting}" for setting in (*SESSION_SETTINGS.split(), *access.settings))
+    options = format_options(*LOAD_SETTINGS, *access.settings)
     environment = {**os.environ, **access.environment, "PGOPTIONS": options, "LC_ALL": "C"}
     with tempfile.TemporaryFile() as errors:
         client = subprocess.Popen(
@@ -175,12 +175,12 @@ def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes])
         else:
             before += build_assertion(f"NOT EXISTS (TABLE ONLY {name})", f"{name} is no longer empty")
     checks = "".join(script.format(table=literal(name)) for script in (FOREIGN_KEYS, SEQUENCES) for name in tables)
-    run_in_transaction(server, request["database"], before, dump, build_checksum_checks(tables) + checks)
+    run_in_transaction(server, request, before, dump, build_checksum_checks(tables) + checks)
     return kept
 
 
 def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    run_in_transaction(server, request["database"], "", dump, build_checksum_checks(request["tables"]))
+    run_in_transaction(server, request, "", dump, build_checksum_checks(request["tables"]))
     return []
 
 
@@ -188,11 +188,10 @@ def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes])
 def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
     """Create the staging database for a restore, and let the unprivileged loader role use it during the block.
 
-    For an application's database, the connection limit is lifted and the application owns the extensions until the
-    block ends.
+    For that role, the connection limit is lifted and the database's owner owns the extensions until the block ends.
     """
     server.ask(DROP_STAGING + request["definition"])
-    if (owner := find_application_owner(server, STAGING)) is None:
+    if (owner := find_loading_owner(server, STAGING, request)) is None:
         yield
         return
     limit = server.ask(f"SELECT datconnlimit FROM pg_database WHERE datname = '{STAGING}'")
@@ -214,7 +213,7 @@ def build_final_checks(tables: dict[str, Any]) -> str:
 
 def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
     with prepare_staging(server, request):
-        run_in_transaction(server, STAGING, "", dump, build_final_checks(request["tables"]))
+        run_in_transaction(server, request | {"database": STAGING}, "", dump, build_final_checks(request["tables"]))
 
 
 def end_sessions(server: Server, database_oid: str, last: int) -> None:
@@ -254,7 +253,9 @@ def swap_staging(server: Server, request: dict[str, Any]) -> list[str]:
     freezing = freeze_leases(server, name) if kept and old and request.get("keeps_leases") else nullcontext()
     with freezing as leases, ThreadPoolExecutor() as pool:
         if leases:
-            run_in_transaction(server, STAGING, leases.preamble, adapt_header(iter([leases.dump])), "")
+            run_in_transaction(
+                server, request | {"database": STAGING}, leases.preamble, adapt_header(iter([leases.dump])), ""
+            )
         # The rename holds back new sessions while it waits for the existing ones to end.
         renaming = pool.submit(server.ask, f"BEGIN; {script} COMMIT;")
         while kept and old and wait([renaming], 0.2).not_done:

@@ -11,7 +11,7 @@ import os
 import subprocess
 import sys
 
-from playbooks.host.backup.restore_access import APPLICATION_COMMENT, find_application_owner
+from playbooks.host.backup.restore_access import APPLICATION_COMMENT, find_application_owner, needs_superuser
 from playbooks.host.backup.restore_import import import_dump
 from playbooks.host.backup.restore_offer import offer
 from playbooks.host.backup.restore_pull import pull
@@ -77,7 +77,7 @@ def hold(database: str) -> None:
         )
         tables = server.tables(database, snapshot=snapshot)[1]
         source = {"snapshot": snapshot, "tables": tables, "definition": made, "extensions": extensions(LIVE, database)}
-        print(json.dumps(source), flush=True)
+        print(json.dumps(source | {"needs_superuser": needs_superuser(server, database)}), flush=True)
         sys.stdin.read()
 
 

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
+from playbooks.host.backup.restore_access import needs_superuser
 from playbooks.host.backup.restore_reader import TableReader
 from playbooks.host.backup.restore_stream import PartServer, open_listener
 from playbooks.host.backup.restore_supervision import open_channel
@@ -78,6 +79,8 @@ def offer() -> None:
     with open_channel() as channel:
         request = channel.receive()
         parts, commands = plan_parts(request)
+        tables = request["tables"] if request["action"] == "create-table" else ()
+        parts["needs_superuser"] = needs_superuser(Server(request["socket"]), request["database"], tables)
         server = PartServer(request["peer"], commands)
         with open_listener(request["address"]) as listener:
             channel.send(parts | {"port": listener.getsockname()[1]})

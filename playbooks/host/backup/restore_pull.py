@@ -79,10 +79,10 @@ def run_concurrently(jobs: Iterable[Callable[[], None]]) -> None:
 
 def fill_staging(server: Server, login: DatabaseAccess, request: dict[str, Any]) -> None:
     """Load the schema and small tables, then large tables and objects, then indexes and constraints, and verify all."""
-    source, path = request["source"], re.sub(r"[\s\\]", r"\\\g<0>", server.ask(OWNER_SEARCH_PATH.decode(), STAGING))
+    source, path = request["source"], server.ask(OWNER_SEARCH_PATH.decode(), STAGING)
     # These override the settings that the owner gave the database.
     settings = f"search_path={path}", "role=none", "default_transaction_read_only=off", "idle_session_timeout=0"
-    access = replace(login, settings=(*settings, "client_min_messages=error", "xmloption=content"))
+    access = replace(login, settings=(*login.settings, *settings, "client_min_messages=error", "xmloption=content"))
     feed, psql = partial(feed_program, server, access), [*access.psql, "-c", SESSION, "-c", "RESET search_path"]
     jobs = [partial(feed, [*psql, "-c", copy], fetch_part(source, token)) for token, copy in source["slices"].items()]
     if source["objects"]:
@@ -105,7 +105,7 @@ def await_confirmation(channel: ControllerChannel) -> None:
 
 def pull_database(server: Server, request: dict[str, Any], channel: ControllerChannel) -> list[str]:
     try:
-        with prepare_staging(server, request), open_access(server, STAGING) as access:
+        with prepare_staging(server, request), open_access(server, STAGING, request) as access:
             fill_staging(server, access, request)
         await_confirmation(channel)
         return [] if request["action"] == "rehearse-database" else swap_staging(server, request)
@@ -137,6 +137,7 @@ def pull() -> None:
     server = Server()
     with open_channel() as channel, hold_load_lock(server.socket):
         request = channel.receive()
+        request["needs_superuser"] = request["source"].get("needs_superuser", False)
         server.ask(DROP_STAGING)  # what a killed load left must not count against the free space
         require_space(server, request["room"])
         channel.report_progress(build_load_meter(server, request))

@@ -177,10 +177,12 @@ def test_table_is_loaded_without_superuser_rights(cluster: SharedCluster, accide
 
 
 def test_rehearsal_runs_no_function_of_an_application_as_superuser(cluster: SharedCluster) -> None:
-    """Without its mark the role counts as the platform's own, and the same load then trips the constraint."""
+    """Nor one of any other unprivileged owner. If the owner is a superuser, the same load trips the constraint."""
     put_back(cluster, rehearse=True)
     assert restore_access.APPLICATION_COMMENT == patroni_limits.APPLICATION_COMMENT
     cluster.server.admin(f"COMMENT ON ROLE {OWN} IS NULL")
+    put_back(cluster, rehearse=True)
+    cluster.server.admin(f"ALTER ROLE {OWN} SUPERUSER")
 
     with pytest.raises(OutsideFailed, match="check constraint"):
         put_back(cluster, rehearse=True)
