@@ -184,7 +184,12 @@ DrillLevel = Annotated[
         "tabletop：仅推演；functional：单个服务；full：全部服务（默认）",
     ),
 ]
-OneSite = Annotated[str, build_option("--site", "the affected site", "受影响的数据中心", "S")]
+OneSite = Annotated[
+    str,
+    build_option(
+        "--site", "the affected site; by default, the primary's", "受影响的数据中心；默认为主库所在的中心", "S"
+    ),
+]
 OneLink = Annotated[str, build_option("--link", "the affected link", "受影响的线路", "L")]
 OneCarrier = Annotated[str, build_option("--carrier", "the affected carrier", "受影响的运营商", "C")]
 OneFeed = Annotated[str, build_option("--feed", "the power feed that fails", "失效的供电", "F")]

@@ -1,5 +1,5 @@
 ---
-# ansible-playbook drill.yml -e scenario=site-network-loss -e site=east
+# ansible-playbook drill.yml -e scenario=site-network-loss
 # `ansible-doc govcloud_drill` describes the variables, and the result that is registered as `drill`.
 - name: Drill
   hosts: localhost

@@ -371,4 +371,4 @@ duties:
 
 drills:
   monthly-switchover: {scenario: switchover-and-back, service: basic, schedule: "Wed *-*-1..7 01:00", window: 1h}
-  half-yearly-site-loss: {scenario: site-network-loss, site: donghai, schedule: "Sat *-04,10-8..14 02:00", window: 2h}
+  half-yearly-site-loss: {scenario: site-network-loss, schedule: "Sat *-04,10-8..14 02:00", window: 2h}

@@ -67,14 +67,18 @@ def assess(console: Console, path: Path, base: str | None, output: OutputOptions
 
 def build_assessment_report(cloud: Cloud, digest: str) -> AssessmentReport:
     """Return the assessment report of a cloud, including the drill results stored on this machine."""
+    from dr_drills.coverage.primaries import has_forced_failover
+    from dr_drills.drills.runs import get_drills_directory, list_runs
     from dr_drills.evidence.report.history import collect_step_durations, read_drill_reports, summarize_finished_drills
     from govcloud.home import get_state_directory
     from topology.assess.assessment import assess_cloud
     from topology.formats.assessment_report import AssessmentReport
 
-    reports = read_drill_reports(get_state_directory(cloud.name, os.environ))
+    home = get_state_directory(cloud.name, os.environ)
+    reports, runs = read_drill_reports(home), list_runs(get_drills_directory(home))
+    spared = {run.name for run in runs if run.events and not has_forced_failover(run.events[0].data)}
     return AssessmentReport(
-        assess_cloud(cloud, collect_step_durations(reports)), digest, summarize_finished_drills(reports)
+        assess_cloud(cloud, collect_step_durations(reports)), digest, summarize_finished_drills(reports, spared)
     )
 
 

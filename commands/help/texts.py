@@ -46,7 +46,7 @@ GROUP_HELP: dict[str, CommandHelp] = {
             "always undo the faults, and write a report.",
             "演练各类故障：从外部测量，无论如何都会撤除故障，并出具报告。",
         ),
-        (f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",),
+        (f"govcloud drill run {_EXAMPLE} site-network-loss",),
     ),
     "lab": CommandHelp(
         Text(
@@ -279,7 +279,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Show the steps and predicted times of a drill. Runs nothing (tabletop exercise).",
             "显示演练将执行的步骤与预计时间；不做任何操作（桌面推演）。",
         ),
-        (f"govcloud drill plan {_EXAMPLE} site-network-loss --site donghai",),
+        (f"govcloud drill plan {_EXAMPLE} site-network-loss",),
     ),
     "drill run": CommandHelp(
         Text(
@@ -288,7 +288,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "执行演练。步骤为门禁检查、测量基线、注入故障、恢复、稳定观察、撤除故障、重新加入、核对数据、生成报告。",
         ),
         (
-            f"govcloud drill run {_EXAMPLE} site-network-loss --site donghai",
+            f"govcloud drill run {_EXAMPLE} site-network-loss",
             f"govcloud drill run {_EXAMPLE} both-active-lost --approval li.na.approval --allow-data-loss",
             f"govcloud drill run {_EXAMPLE} failback --site donghai",
         ),

@@ -23,7 +23,7 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 
 NAME = "quickstart"
-SCENARIO = "site-network-loss-unattended"
+SCENARIO = "site-network-loss"
 POLL_SECONDS, PROGRESS_SECONDS = 0.5, 45.0
 SHOWN_ERROR_LINES = 8
 
@@ -120,9 +120,8 @@ def run_quickstart(console: Console, folder: Path) -> None:
     progress.begin(CONFIGURE)
     progress.run(("deploy", topology, "--yes"))
     progress.begin(DRILL)
-    (diagnosis,) = progress.run(("recover", topology, "--plan-only"))
-    site = next(iter(diagnosis["services"].values()))["leader"]
-    (drill,) = progress.run(("drill", "run", topology, SCENARIO, "--site", site))
+    (drill,) = progress.run(("drill", "run", topology, SCENARIO))
+    site = json.loads(Path(drill["folder"], "report.json").read_bytes())["target"]["site"]
     for line in describe_result(drill, site, topology, time.monotonic() - progress.began):
         console.say(line)
 

@@ -5,21 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dr_drills.coverage.rehearsals import (
-    SINGLE_HOST_KINDS,
+    SWITCHOVER,
     Subject,
     classify_failures,
     list_dependent_subjects,
     list_needed_services,
+    list_other_owners,
+    list_partitioned_services,
+    list_single_instance_applications,
+    list_site_loss_subjects,
 )
 from dr_drills.drills.resolution import ResolutionContext, TargetSelection, resolve_target
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
-from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, Scenario
+from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, Scenario, SymbolicTarget
 from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import find_application, list_applications
 from topology.derived.links import link_names
 from topology.derived.service_kind import list_databases
-from topology.language.drill_requirements import TEST_FAILOVER
-from topology.model import Cloud, Drill
+from topology.language.drill_requirements import SCENARIO_REQUIREMENTS, TEST_FAILOVER
+from topology.model import Cloud, Drill, SiteRole
 
 
 def list_declared_coverage(cloud: Cloud, drill: Drill) -> set[tuple[Subject, str]]:
@@ -37,12 +41,32 @@ def list_declared_coverage(cloud: Cloud, drill: Drill) -> set[tuple[Subject, str
     }
     links = {name: link.between for name, link in link_names(cloud).items()}
     plans = [course.plan for course in scenario.recovery.courses]
-    on_target_host = measured & list_dependent_subjects(cloud, services[:1])
-    return {
-        (subject, failure)
-        for failure in classify_failures(list(_list_faults(cloud, drill, scenario)), plans, links)
-        for subject in (on_target_host if failure in SINGLE_HOST_KINDS else measured)
+    faults = list(_list_faults(cloud, drill, scenario))
+    # A named host may hold a standby on the day of the drill.
+    owners = list_other_owners(cloud, [drill.host or ""]) - list_single_instance_applications(cloud)
+    is_aimed = any(one.target is SymbolicTarget.PRIMARY_HOST for one in scenario.faults)
+    exercised = {
+        SWITCHOVER: list_dependent_subjects(cloud, services),
+        **dict.fromkeys(("service", "host"), list_dependent_subjects(cloud, services[:1] if is_aimed else owners)),
+        "partition": list_dependent_subjects(cloud, list_partitioned_services(cloud, faults, links)),
+        "site": _list_site_loss_subjects(cloud, drill, scenario, services),
     }
+    return {
+        (one, failure) for failure in classify_failures(faults, plans, links) for one in measured & exercised[failure]
+    }
+
+
+def _list_site_loss_subjects(cloud: Cloud, drill: Drill, scenario: Scenario, services: list[str]) -> set[Subject]:
+    """Return what a site drill is sure to test. A named site may have no primary, unless the sites take turns."""
+    active = {name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE}
+    named = {
+        one.site
+        for one in cloud.drills.values()
+        if one.schedule and one.level != "tabletop" and "site" in SCENARIO_REQUIREMENTS[one.scenario].gone
+    }
+    if scenario.expect.outage == "healed" or (drill.site and not active <= named | {drill.site}):
+        return set()
+    return list_site_loss_subjects(cloud, active, services)
 
 
 def _list_tested_applications(cloud: Cloud, drill: Drill) -> list[str]:

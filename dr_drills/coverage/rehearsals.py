@@ -7,16 +7,22 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, NamedTuple
 
+from dr_drills.coverage.primaries import (
+    LOSS_FAULTS,
+    list_lasting_losses,
+    list_promoted_databases,
+    list_struck_databases,
+)
 from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.report.application_rules import APPLICATION_RULES, COVERAGE_RULE, build_application_entries
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.faults.active_fault import ActiveFault
 from topology.derived.applications import DeclaredApplication, find_application, list_applications
-from topology.derived.hostnames import server_name
+from topology.derived.rehearsals import map_host_services
 from topology.derived.service_kind import list_databases
 from topology.language.drill_requirements import TEST_FAILOVER
-from topology.model import Cloud
+from topology.model import Cloud, SiteRole
 from topology.planning.steps import PlanKind
 
 SWITCHOVER = "switchover"
@@ -25,7 +31,6 @@ FAILURE_KINDS = (TEST_FAILOVER, SWITCHOVER, "service", "host", "partition", "sit
 SINGLE_HOST_KINDS = frozenset({"service", "host"})
 SWITCHOVER_PLANS = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER})
 PRODUCTION, LAB = "production", "lab"
-_LOSS_FAULTS = frozenset({"cut", "power", "freeze", "stop-server"})
 _APPLICATION_RULE_IDS = frozenset(rule.id for rule in APPLICATION_RULES) | {COVERAGE_RULE}
 
 
@@ -57,7 +62,8 @@ class Rehearsal:
 def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal]:
     """Yield a result for each kind of failure and each database or application that a drill run tested.
 
-    Yields nothing if the journal `events` end before the first fault or switchover, or belong to an incident.
+    Yields nothing if the journal `events` end before the first fault or switchover, or belong to an incident. A
+    fault that spared the primary tests no failover, so such a run can count as a failure, but never as a pass.
     """
     record = RunRecord(tuple(events))
     script, facts = record.facts.get("script"), record.facts
@@ -77,9 +83,77 @@ def list_rehearsals(cloud: Cloud, events: Sequence[Event]) -> Iterator[Rehearsal
     at, hosts = datetime.fromisoformat(events[0].at), [fault.name for fault in faults if fault.kind == "host"]
     for failure in classify_failures(faults, plans, links):
         affected = list_dependent_subjects(cloud, _list_owners(cloud, hosts)) if failure in SINGLE_HOST_KINDS else None
+        exercised = _list_exercised_subjects(cloud, record, failure, faults, links)
         for subject, result in results.items():
-            if affected is None or subject in affected:
+            if subject in exercised or (result == "fail" and (affected is None or subject in affected)):
                 yield Rehearsal(subject, failure, str(facts["run"]), at, str(environment), result)
+
+
+def _list_exercised_subjects(
+    cloud: Cloud, record: RunRecord, failure: str, faults: Collection[ActiveFault], links: Mapping[str, Collection[str]]
+) -> set[Subject]:
+    """Return the databases and applications that had to recover from one kind of failure to pass a run."""
+    facts = record.facts
+    if failure == "partition":
+        return list_dependent_subjects(cloud, list_partitioned_services(cloud, faults, links))
+    if failure == SWITCHOVER:
+        return list_dependent_subjects(cloud, list_promoted_databases(facts))
+    entries = {entry["name"]: entry for entry in record.measured.get("applications") or ()}
+    kind, singles = "site" if failure == "site" else "host", list_single_instance_applications(cloud)
+    if failure == "service":
+        names = {fault.name for fault in faults if fault.kind == kind and fault.fault not in LOSS_FAULTS}
+    else:
+        names = list_lasting_losses(facts, kind) & {fault.name for fault in faults}
+    databases = list_struck_databases(facts, kind, names)
+    if failure == "site":
+        spared = {name for name in singles if entries.get(name, {}).get("served_from") not in names}
+        return {one for one in list_site_loss_subjects(cloud, names, databases) if one.name not in spared}
+    # The standby of an application with one active instance can be stopped without any effect on its clients.
+    idle = {name for name in singles if not entries.get(name, {}).get("outage", {}).get("failed")}
+    return list_dependent_subjects(cloud, databases | (list_other_owners(cloud, names) - idle))
+
+
+def list_site_loss_subjects(cloud: Cloud, sites: Collection[str], databases: Collection[str]) -> set[Subject]:
+    """Return what the loss of `sites` tests if it fails over `databases`.
+
+    An application needs all its databases to fail over. One without a database must lose a server that it needs.
+    """
+    subjects, hit = {Subject("database", name) for name in databases}, _list_services_at(cloud, sites)
+    for application in list_applications(cloud):
+        needed = list_needed_services(cloud, application)
+        if needed & hit and needed.intersection(list_databases(cloud)).issubset(databases):
+            subjects.add(Subject("application", application.name))
+    return subjects
+
+
+def list_partitioned_services(
+    cloud: Cloud, faults: Collection[ActiveFault], links: Mapping[str, Collection[str]]
+) -> set[str]:
+    """Return the services with servers on both sides of a partition.
+
+    With two active sites, only a partition between them counts: nothing has to be decided when the DR site is cut off.
+    """
+    active = {name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE}
+    pairs = (pair for pair in _list_separated_sites(faults, links) if pair <= active or len(active) == 1)
+    return {name for pair in pairs for name in set.intersection(*(_list_services_at(cloud, [site]) for site in pair))}
+
+
+def list_single_instance_applications(cloud: Cloud) -> set[str]:
+    return {one.name for one in list_applications(cloud) if one.spec.run == "one"}
+
+
+def list_other_owners(cloud: Cloud, hosts: Collection[str]) -> set[str]:
+    """Return the services and applications, other than databases, to which the hosts belong."""
+    return _list_owners(cloud, hosts).difference(list_databases(cloud))
+
+
+def _list_services_at(cloud: Cloud, sites: Collection[str]) -> set[str]:
+    return {name for name, one in cloud.services.items() if any(one.placement.get(site) for site in sites)}
+
+
+def _list_separated_sites(faults: Collection[ActiveFault], links: Mapping[str, Collection[str]]) -> set[frozenset[str]]:
+    cut = {fault.name for fault in faults if fault.kind == "link" and fault.fault in LOSS_FAULTS}
+    return set(map(frozenset, links.values())) - {frozenset(sites) for name, sites in links.items() if name not in cut}
 
 
 def list_test_failover_rehearsals(test: IsolatedFailoverResult) -> Iterator[Rehearsal]:
@@ -100,13 +174,11 @@ def classify_failures(
     """
     if not faults:
         return {SWITCHOVER} if SWITCHOVER_PLANS.intersection(plans) else set()
-    lost = [fault for fault in faults if fault.fault in _LOSS_FAULTS]
-    cut = {fault.name for fault in lost if fault.kind == "link"}
-    connected = {frozenset(sites) for name, sites in links.items() if name not in cut}
+    lost = [fault for fault in faults if fault.fault in LOSS_FAULTS]
     is_rehearsed = {
         "service": any(fault.kind == "host" and fault not in lost for fault in faults),
         "host": any(fault.kind == "host" for fault in lost),
-        "partition": any(frozenset(sites) not in connected for sites in links.values()),
+        "partition": bool(_list_separated_sites(faults, links)),
         "site": any(fault.kind == "site" for fault in lost),
     }
     return {kind for kind, found in is_rehearsed.items() if found}
@@ -139,12 +211,7 @@ def list_needed_services(cloud: Cloud, application: DeclaredApplication) -> set[
 
 def _list_owners(cloud: Cloud, hosts: Collection[str]) -> set[str]:
     """Return the services to which the hosts belong."""
-    return {
-        name
-        for name, service in cloud.services.items()
-        for site, count in service.placement.items()
-        if any(server_name(f"{name}-{site}", number) in hosts for number in range(1, count + 1))
-    }
+    return {service for host, (service, _) in map_host_services(cloud).items() if host in hosts}
 
 
 def _judge_subjects(record: RunRecord, services: Iterable[str]) -> dict[Subject, str]:

@@ -12,7 +12,7 @@ from typing import Any
 from dr_drills.drills.alert_mark import mark_drill
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
 from dr_drills.drills.environment import EventCallback, NoteCallback, RunEnvironment, RunListener, build_run_environment
-from dr_drills.drills.history import is_production_run
+from dr_drills.drills.history import has_made_changes, is_production_run
 from dr_drills.drills.leftovers import describe_clean_command, has_leftovers
 from dr_drills.drills.masked_power import MaskedPowerControl
 from dr_drills.drills.publish import publish_metrics
@@ -27,6 +27,7 @@ from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.report.files import REPORT_HTML, write_report
 from dr_drills.faults.injector import build_host_fault_injector
 from govcloud.errors import GovcloudError
+from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 
 
@@ -63,8 +64,8 @@ class ActiveRun:
         """Execute the rest of the drill. The report is written even if the run fails or is interrupted."""
         journal, page = self.journal, self.journal.folder / REPORT_HTML
         try:
-            if self.resolved.scenario.recovery.by == "agent":
-                allow_automatic_failover(build_etcd_clients(self.connection.fleet, self.connection.credentials)[0])
+            if self.resolved.scenario.recovery.is_unattended:
+                self._release_agents()
             with ExitStack() as lifetime:
                 environment = self._open_environment(lifetime, RunListener(on_event, note))
                 verdict = RunController(self.resolved, environment, journal, self.approvals).run()
@@ -83,6 +84,15 @@ class ActiveRun:
         """Publish the results of the cloud's drills to its monitoring hosts."""
         if hosts := self.connection.hosts:
             publish_metrics(self.connection.state_directory, hosts, self._list_monitors(), note)
+
+    def _release_agents(self) -> None:
+        """Let the failover agents act despite the drill lock. A cloud without etcd has neither."""
+        for etcd in build_etcd_clients(self.connection.fleet, self.connection.credentials)[:1]:
+            try:
+                allow_automatic_failover(etcd)
+            except NoAnswer:
+                if not has_made_changes(self.journal.events):  # A resumed drill must heal even without a quorum.
+                    raise
 
     def _list_monitors(self) -> list[str]:
         return [host.name for host in self.connection.fleet.of_kind("monitoring")]

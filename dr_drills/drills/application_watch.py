@@ -181,9 +181,11 @@ class ApplicationWatch:
         back_s = max((one["back_s"] for one in writers if one["seconds"]), default=None)
         known = self._workload.receipts.get_receipts(client.name)
         has_files = client.kind.writes and any(step.counts == "file" for step in client.steps.read)
+        baseline = [one for one in attempts if one.acknowledged and one.ended_s < times.begun_s]
         return {
             **application.document(),
             "not_measured": None,
+            "served_from": baseline[-1].where if baseline else None,
             "kind": str(client.kind),
             "limit_s": application.rto_s + self._resolved.outage_limit_s - self._resolved.rto_s,
             "lost_all_instances": self._has_lost_all_instances(client),
@@ -294,9 +296,8 @@ class ApplicationWatch:
 
     def _has_lost_all_instances(self, client: TransactionClient) -> bool:
         """Return whether all of an application's servers are at sites that the drill has taken down."""
-        down = {fault.name for fault in self._resolved.faults if fault.kind == "site"} & set(self._resolved.lost_sites)
         sites = {instance.site for instance in client.application.instances}
-        return bool(sites) and sites <= down
+        return bool(sites) and sites <= self._resolved.downed_sites
 
     def _list_watched(self) -> list[TransactionClient]:
         excluded = self._read_excluded()

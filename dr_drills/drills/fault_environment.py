@@ -139,7 +139,7 @@ def list_untested(cloud: Cloud, resolved: ResolvedScenario, environment: FaultEn
 
 def describe_spared_primaries(resolved: ResolvedScenario, primary_sites: Mapping[str, str]) -> list[Text]:
     """Return a statement for a drill's report if it takes away a site at which some databases have only a standby."""
-    lost = {fault.name for fault in resolved.faults if fault.kind == "site"} & set(resolved.lost_sites)
+    lost = resolved.downed_sites
     names = ", ".join(name for name, site in primary_sites.items() if name in resolved.services and site not in lost)
     text = Text(
         f"The primary of {names} was not at the lost site, so the promotion of a standby was not tested.",

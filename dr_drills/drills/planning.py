@@ -23,6 +23,7 @@ from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, Tar
 from dr_drills.drills.runs import build_plan_content
 from dr_drills.drills.scenarios.catalogue import find_scenario_file, is_scenario, load_named_scenario
 from dr_drills.drills.scenarios.scenario import DrillLevel, Scenario
+from dr_drills.drills.scheduled_runs import get_drill_targets
 from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.approvals.plan_file import hash_plan
@@ -34,6 +35,7 @@ from govcloud.text import Text
 from topology.load import load_cloud
 from topology.model import Cloud
 from topology.planning.cluster_state import ClusterState
+from topology.planning.recovery import find_primary_site
 
 
 @dataclass(frozen=True)
@@ -69,6 +71,7 @@ class PlannedDrill:
     digest: str
     approvers_sha256: str = ""
     primary_sites: Mapping[str, str] = field(default_factory=dict)
+    primary_hosts: Mapping[str, str] = field(default_factory=dict)
     stated_loss: Mapping[str, Any] | None = None
 
     @property
@@ -107,6 +110,7 @@ class PlannedDrill:
             "topology_sha256": self.connection.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
+            "primaries": {"site": dict(self.primary_sites), "host": dict(self.primary_hosts)},
             **({"stated_loss": self.stated_loss} if self.stated_loss else {}),
             "rules_revision": RULES_REVISION,
             **self.describe_environment(),
@@ -126,7 +130,7 @@ def resolve_drill_name(
         find_scenario_file(name, drills)
         return name, level or "full", dict(given)
     drill = drills[name]
-    declared = {"site": drill.site, "carrier": drill.carrier, "service": drill.service}
+    declared = get_drill_targets(drill)
     return drill.scenario, level or drill.level, {key: value or declared.get(key) or "" for key, value in given.items()}
 
 
@@ -157,8 +161,9 @@ def plan_resolved_scenario(
     approvers = get_signed_approvers_digest(connection.path, connection.cloud, connection.state_directory.folder)
     documents = [predicted.document() for predicted in steps]
     digest = hash_plan(build_plan_content(resolved, documents, connection.digest, approvers))
-    primary_sites = {name: state.holder for name, state in states.items() if state.holder in connection.cloud.sites}
-    return PlannedDrill(connection, resolved, steps, digest, approvers, primary_sites)
+    sites = {name: site for name, one in states.items() if (site := find_primary_site(one)) in connection.cloud.sites}
+    hosts = {name: one.holder_host for name, one in states.items() if sites.get(name) == one.holder}
+    return PlannedDrill(connection, resolved, steps, digest, approvers, sites, hosts)
 
 
 def describe_operator() -> dict[str, str]:

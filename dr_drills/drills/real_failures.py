@@ -104,7 +104,7 @@ def build_liveness_probes(fleet: Fleet, credentials: ProbeCredentials, resolved:
     client = ProbeClient(credentials, PROBE_TIMEOUT_S)
     restarts = any(plan.kind not in PLANS_WITHOUT_RESTARTS for plan in (*resolved.courses, *resolved.afterwards))
     fails_over = any(plan.kind in {PlanKind.FAILOVER, PlanKind.FAILOVER_BY_LEASE} for plan in resolved.courses)
-    rewind_s = MAX_REWIND_S if fails_over else 0.0
+    rewind_s = MAX_REWIND_S if fails_over or resolved.scenario.recovery.is_unattended else 0.0
     targets = {(fault.kind, fault.name) for fault in resolved.faults}
     # A member at one end of a cut link leaves its group by restarting its server.
     restart_s = MAX_RESTART_S if {kind for kind, _ in targets} - {"host", "site"} else 0.0

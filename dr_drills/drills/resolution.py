@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import Any, Self
 
 from dr_drills.drills.scenarios.scenario import KIND_BY_TARGET, DrillLevel, Scenario, ScenarioPlan, SymbolicTarget
@@ -13,6 +13,8 @@ from dr_drills.faults.active_fault import ActiveFault
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.text import Text
 from topology.derived.links import link_names
+from topology.derived.service_kind import list_leased_databases
+from topology.derived.timings import has_fast_failover
 from topology.model import Cloud, SiteRole
 from topology.planning.cluster_state import NO_SITE, UNKNOWN_SITE, ClusterState
 from topology.planning.steps import PlanContext, PlanKind
@@ -101,6 +103,12 @@ class ResolvedScenario:
         """The sites that the recovery plans treat as lost."""
         return tuple(dict.fromkeys(site for request in self.courses for site in request.case.lost))
 
+    @property
+    def downed_sites(self) -> set[str]:
+        """The sites that the faults cut off or switch off until the drill heals them."""
+        lasting = (one for one in self.faults if one.lasts_s is None and one.fault in {"cut", "power"})
+        return {one.name for one in lasting if one.kind == "site"}
+
     def document(self) -> dict[str, Any]:
         """Return the resolved scenario as JSON values, which `parse` reads back."""
         return {
@@ -157,8 +165,14 @@ def resolve_scenario(scenario: Scenario, context: ResolutionContext, level: Dril
     """
     _validate_target_options(scenario, context)
     _validate_site_option(scenario, context)
-    if len(_list_active_sites(context)) == 1:
+    cloud, has_one_site = context.cloud, len(_list_active_sites(context)) == 1
+    has_agents = any(has_fast_failover(cloud, name) for name in list_leased_databases(cloud))
+    scenario = scenario.adapt_to_failover(is_fast=has_agents and not has_one_site)
+    if has_one_site:
         scenario = scenario.adapt_to_one_site()
+    choice = context.choice
+    if any(row.target is SymbolicTarget.SITE for row in scenario.faults):  # Reports name the site that was chosen.
+        choice = replace(choice, site=_resolve_site(context)[0])
     services = (context.choice.service,) if context.choice.service else tuple(context.states)
     if level == "functional":
         services = services[:1]
@@ -171,7 +185,7 @@ def resolve_scenario(scenario: Scenario, context: ResolutionContext, level: Dril
     return ResolvedScenario(
         scenario=scenario,
         level=level,
-        choice=context.choice,
+        choice=choice,
         services=services,
         faults=faults,
         courses=_resolve_plans(scenario.recovery.courses, context),

@@ -42,6 +42,7 @@ from dr_drills.papers.wording import (
 from dr_drills.papers.year_plan import YearPlan
 from dr_drills.papers.year_schedule import MAX_STARTS, PlanItem, PlannedStart
 from govcloud.text import Text
+from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Cloud
 
 MAX_NAMED_DEPARTMENTS = 3
@@ -176,6 +177,8 @@ def _list_targets(cloud: Cloud, item: PlanItem) -> Iterator[CellPart]:
     drill = item.drill
     named = {"site": drill.site, "carrier": drill.carrier, "link": drill.link, "host": drill.host}
     targets = [name_target(cloud, kind, name) for kind, name in {**named, "service": drill.service}.items() if name]
+    if not drill.site and "site" in SCENARIO_REQUIREMENTS[drill.scenario].gone:
+        targets.insert(0, Text("the site that has the primary", "主库所在的中心"))
     if targets or drill.applications:
         yield label_value(Text("Target", "对象"), join_names([*targets, *drill.applications]))
     if item.scenario is None:

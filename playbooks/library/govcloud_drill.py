@@ -16,7 +16,7 @@ options:
   service: {type: str, description: The database service.}
   scenario: {type: str, description: "For a drill: a scenario's name or file, or a drill that the topology declares."}
   level: {type: str, choices: [functional, full], description: Whether to drill one service or all.}
-  site: {type: str, description: The site that the drill affects.}
+  site: {type: str, description: The site that the drill affects. By default the primary's.}
   link: {type: str, description: The link that the drill affects.}
   carrier: {type: str, description: The carrier that the drill affects.}
   feed: {type: str, description: The power feed that the drill affects.}
@@ -31,8 +31,8 @@ options:
   repository: {type: str, description: "For a restore test: the only backup host or site to use."}
 """
 EXAMPLES = """
-- name: Cut off a site
-  govcloud_drill: {scenario: site-network-loss, site: east}
+- name: Cut off the primary's site
+  govcloud_drill: {scenario: site-network-loss}
   register: drill
 - name: Move the primaries back
   govcloud_drill: {operation: switchover, to: east}

@@ -1,5 +1,5 @@
 # expect: T352 drills.weekly 26:3
-# A drill that does not say which site is lost.
+# A drill that does not say which site's API is down.
 cloud: smalltown
 sites:
   east: {role: active, city: home, openstack: east, power: [grid-a], capacity: {vcpus: 64, ram_gb: 256, disk_tb: 8}}
@@ -23,4 +23,4 @@ departments:
     quota: {vcpus: 8, ram_gb: 16, disk_gb: 100}
     applications: {portal: {template: small, tier: standard}}
 drills:
-  weekly: {scenario: site-network-loss, schedule: "Sat 02:00", window: 2h}
+  weekly: {scenario: api-outage, schedule: "Sat 02:00", window: 2h}

@@ -16,7 +16,7 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.bench, pytest.mark.timeout(720
 
 TIMES = 20
 SITES = ("north", "south")
-KINDS = {"site-network-loss": True, "site-network-loss-fast": True, "switchover-and-back": False}
+KINDS = {"site-network-loss-lease": True, "site-network-loss-fast": True, "switchover-and-back": False}
 """The scenarios, and whether each has to be told which site."""
 
 
@@ -37,7 +37,7 @@ def test_outage_of_each_method_is_compared_with_the_lease(demo_city: DeployedCit
     """Lease expiry is the baseline, because it needs no intervention. No row is lost."""
     found = {scenario: outages(demo_city, scenario, sited=sited) for scenario, sited in KINDS.items()}
 
-    floor = median(found["site-network-loss"][0])
+    floor = median(found["site-network-loss-lease"][0])
     for scenario, (seconds, lost) in found.items():
         p95 = quantiles(seconds, n=20)[-1]
         print(

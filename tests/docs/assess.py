@@ -49,7 +49,7 @@ class Drill(NamedTuple):
 
 
 DRILLS: dict[str, Drill] = {
-    "site-network-loss": Drill("anxi", (22.5,), 20),
+    "site-network-loss-lease": Drill("anxi", (22.5,), 20),
     "site-network-loss-fast": Drill("anxi", (3.9,), 10),
     "site-power-loss": Drill("anxi", (30.4,)),
     "host-crash": Drill("anxi", (22.3, 19.6)),
@@ -69,7 +69,10 @@ OUTSIDE = {
     **dict.fromkeys(("host-network-loss", "server-stop", "service-freeze", "service-stop"), "any host may be chosen"),
     "disk-stall": "a stalled volume is predicted separately",
     "primary-crash": "a process is killed and restarts",
-    "site-network-loss-unattended": "the assessment assumes lease expiry, the fallback of the failover agents",
+    **dict.fromkeys(
+        ("site-network-loss", "site-network-loss-unattended"),
+        "the assessment assumes lease expiry, the fallback of the failover agents",
+    ),
     "slow-direct-line": "links are slow, not cut",
     "sync-lost-then-site-lost": "one site returns while another is down",
 }

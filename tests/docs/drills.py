@@ -51,12 +51,13 @@ def _build_scenario_row(scenario: Scenario) -> tuple[str, ...]:
         for fault in scenario.faults
     ]
     plans = [f"`{entry.plan}`" for entry in (*scenario.recovery.courses, *scenario.recovery.afterwards)]
+    recovery = ", then ".join(plans) or "automatic"
     return (
         f"`{scenario.scenario}`",
         scenario.title.en,
         " ".join(f"`--{option}`" for option in scenario.needs),
         ", ".join(faults) or "none",
-        ", then ".join(plans) or "automatic",
+        f"automatic; without fast failover, {recovery}" if scenario.recovery.by == "tier" else recovery,
         ALLOWED_OUTAGE[scenario.expect.outage],
         ALLOWED_DATA_LOSS[scenario.expect.rows],
     )

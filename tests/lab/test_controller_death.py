@@ -36,7 +36,7 @@ class Kind(NamedTuple):
 
 KINDS = {
     "switchover": Kind("switchover-and-back", 8),
-    "failover-by-lease, reprotect": Kind("site-network-loss", 6, sited=True),
+    "failover-by-lease, reprotect": Kind("site-network-loss-lease", 6, sited=True),
     "failover, reprotect": Kind("site-network-loss-fast", 8, sited=True),
     "takeover, take-back": Kind("survivor-alone", 20, sited=True, may_lose=True),
     "city-failover, failback": Kind("both-active-lost", 20, may_lose=True),

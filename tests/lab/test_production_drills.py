@@ -200,6 +200,6 @@ def test_outage_beyond_stop_if_down_ends_the_drill(small_city: DeployedCity, pro
     """A failover by lease expiry takes much longer than the five seconds allowed here."""
     move_primary_north(small_city)
     with allow_drills(small_city, "5s"):
-        running = start_drill(production, small_city, "injected: ", "site-network-loss", "--site", "north")
+        running = start_drill(production, small_city, "injected: ", "site-network-loss-lease", "--site", "north")
         assert_stopped(running.wait(), "drill-stop-limit-reached", small_city)
     recover(production, small_city)

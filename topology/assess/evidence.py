@@ -13,7 +13,8 @@ from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 class DrillEvidence:
     """The result of one completed drill. `outage_s` and `lost` are None if they were not measured.
 
-    `topology_sha256` is the digest of the topology that the drill ran on.
+    `topology_sha256` is the digest of the topology that the drill ran on. `has_failed_over` is false if the faults
+    spared every primary.
     """
 
     run: str
@@ -23,6 +24,7 @@ class DrillEvidence:
     outage_s: float | None
     lost: int | None
     topology_sha256: str
+    has_failed_over: bool = True
 
     @property
     def gone(self) -> tuple[str, ...]:
@@ -35,6 +37,6 @@ class DrillEvidence:
 
 
 def find_last_passed_drill(drills: Iterable[DrillEvidence], gone: str) -> DrillEvidence | None:
-    """Return the latest passed drill that took down a given kind of component (`gone`), such as `site`."""
-    passed = (one for one in drills if one.verdict == "pass" and gone in one.gone)
+    """Return the latest passed drill that failed over after the loss of a component (`gone`), such as `site`."""
+    passed = (one for one in drills if one.verdict == "pass" and one.has_failed_over and gone in one.gone)
     return max(passed, key=lambda one: (one.day, one.run), default=None)

@@ -146,6 +146,7 @@ SCENARIO_FAULTS: dict[str, tuple[tuple[str, str], ...]] = {
     "service-stop": (("stop-service", "host"),),
     "site-network-loss": (("cut", "site"),),
     "site-network-loss-fast": (("cut", "site"),),
+    "site-network-loss-lease": (("cut", "site"),),
     "site-network-loss-unattended": (("cut", "site"),),
     "site-power-loss": (("power", "site"),),
     "slow-direct-line": (("slow-50ms", "direct-links"), ("lossy-2pct", "direct-links")),

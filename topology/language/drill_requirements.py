@@ -22,10 +22,9 @@ class ScenarioRequirements:
     gone: tuple[str, ...] = ()
 
 
-_SITE = ScenarioRequirements(needs=("site",))
-_SITE_LOST = ScenarioRequirements(needs=("site",), gone=("site",))
+_SITE_LOST = ScenarioRequirements(gone=("site",))
 SCENARIO_REQUIREMENTS: dict[str, ScenarioRequirements] = {
-    "api-outage": _SITE,
+    "api-outage": ScenarioRequirements(needs=("site",)),
     "both-active-lost": ScenarioRequirements(levels=_WHOLE_CLOUD_LEVELS, gone=("dr-links", "active-sites")),
     "carrier-loss": ScenarioRequirements(needs=("carrier",), gone=("carrier",)),
     "city-partition": ScenarioRequirements(gone=("direct-links",)),
@@ -33,7 +32,7 @@ SCENARIO_REQUIREMENTS: dict[str, ScenarioRequirements] = {
     "disk-full": ScenarioRequirements(),
     "disk-stall": ScenarioRequirements(),
     "dr-isolated": ScenarioRequirements(gone=("dr-links",)),
-    "false-alarm": _SITE,
+    "false-alarm": ScenarioRequirements(),
     "frozen-primary": ScenarioRequirements(),
     "full-failback": ScenarioRequirements(levels=_WHOLE_CLOUD_LEVELS),
     "host-crash": ScenarioRequirements(gone=("primary-host",)),
@@ -45,10 +44,11 @@ SCENARIO_REQUIREMENTS: dict[str, ScenarioRequirements] = {
     "service-stop": ScenarioRequirements(needs=("host",)),
     "site-network-loss": _SITE_LOST,
     "site-network-loss-fast": _SITE_LOST,
+    "site-network-loss-lease": _SITE_LOST,
     "site-network-loss-unattended": _SITE_LOST,
     "site-power-loss": _SITE_LOST,
     "slow-direct-line": ScenarioRequirements(),
-    "survivor-alone": ScenarioRequirements(needs=("site",), levels=_WHOLE_CLOUD_LEVELS, gone=("site", "dr-site")),
+    "survivor-alone": ScenarioRequirements(levels=_WHOLE_CLOUD_LEVELS, gone=("site", "dr-site")),
     "switchover-and-back": ScenarioRequirements(),
     "sync-lost-then-site-lost": ScenarioRequirements(gone=("other-site", "site")),
     TEST_FAILOVER: ScenarioRequirements(levels=("functional", "full")),

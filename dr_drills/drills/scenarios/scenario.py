@@ -104,14 +104,15 @@ class ScenarioPlan(Strict):
 class ScenarioRecovery(Strict):
     """How a scenario recovers from its faults.
 
-    `by` is `none` (the drill does nothing), `lease` (Patroni fails over and the drill watches), `plan` (the drill
-    executes plans) or `agent` (the failover agents act; in all other drills they leave the cluster alone).
+    `by` is `none` (the cloud is left to itself), `agent` (the same, but it must have failover agents), `lease` (the
+    agents are held back, and the drill watches the election), `plan` (the drill executes plans instead of the agents)
+    or `tier` (`none` in a cloud with fast failover, and otherwise `lease`).
 
     The plans in `courses` run in order while the faults are active, and those in `afterwards` once they are healed.
     With `decided: person`, a fast failover does not wait for observers to confirm that the site is lost.
     """
 
-    by: Literal["none", "agent", "lease", "plan"]
+    by: Literal["none", "agent", "lease", "tier", "plan"]
     decided: Literal["observers", "person"] = "observers"
     courses: tuple[ScenarioPlan, ...] = ()
     afterwards: tuple[ScenarioPlan, ...] = ()
@@ -120,11 +121,16 @@ class ScenarioRecovery(Strict):
     def _validate_courses(self) -> Self:
         if (self.by in {"none", "agent"}) == bool(self.courses):
             raise PydanticCustomError(
-                "recovery", "`courses` is required with `by: lease` or `by: plan`, and not allowed otherwise"
+                "recovery", "`courses` is required with `by: lease`, `tier` or `plan`, and not allowed otherwise"
             )
-        if self.by == "lease" and any(course.plan is not PlanKind.FAILOVER_BY_LEASE for course in self.courses):
-            raise PydanticCustomError("recovery", "`by: lease` allows only the plan failover-by-lease")
+        if self.by != "plan" and any(course.plan is not PlanKind.FAILOVER_BY_LEASE for course in self.courses):
+            raise PydanticCustomError("recovery", "`by: {by}` allows only the plan failover-by-lease", {"by": self.by})
         return self
+
+    @property
+    def is_unattended(self) -> bool:
+        """Whether the failover agents and the stall watch act as they do outside a drill."""
+        return self.by in {"none", "agent"}
 
 
 class ScenarioExpectation(Strict):
@@ -155,6 +161,13 @@ class Scenario(Strict):
     expect: ScenarioExpectation
     hold: Duration = 10
     mends: bool = False
+
+    def adapt_to_failover(self, *, is_fast: bool) -> Scenario:
+        """Return the scenario with `by: tier` replaced by the kind of failover that the cloud has."""
+        if self.recovery.by != "tier":
+            return self
+        recovery = ScenarioRecovery(by="none") if is_fast else self.recovery.model_copy(update={"by": "lease"})
+        return self.model_copy(update={"recovery": recovery})
 
     def adapt_to_one_site(self) -> Scenario:
         """Return the scenario for a cloud with one active site, where a host's failure needs no plan between sites."""

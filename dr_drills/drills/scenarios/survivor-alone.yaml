@@ -4,7 +4,6 @@ title: {zh: '单中心幸存', en: "Only one active site survives"}
 meaning:
   zh: '一个生产中心与灾备中心同时断电，幸存中心失去多数派、不得自行写入。确认两者均已停止并经第二人批准后，幸存中心接管；故障撤除后逐个重新加入。'
   en: "One active site and the DR site lose power. The surviving site has no etcd quorum and accepts no writes until both are confirmed off and a second person approves. It then takes over, and both sites rejoin after healing."
-needs: [site]
 levels: [tabletop, full]
 faults:
   - {fault: power, target: site}

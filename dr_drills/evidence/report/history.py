@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
@@ -73,8 +73,10 @@ def collect_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str,
     }
 
 
-def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[DrillEvidence, ...]:
-    """Return the scenario, verdict, date, outage and number of lost rows of each finished drill."""
+def summarize_finished_drills(
+    documents: Iterable[Mapping[str, JSON]], spared: Collection[str] = ()
+) -> tuple[DrillEvidence, ...]:
+    """Return the result of each finished drill. `spared` names the runs that took no primary away."""
     return tuple(
         DrillEvidence(
             str(report["run"]),
@@ -84,6 +86,7 @@ def summarize_finished_drills(documents: Iterable[Mapping[str, JSON]]) -> tuple[
             find_longest_outage(report).get("seconds"),
             (report.get("ledger") or {}).get("lost"),
             str(report.get("topology_sha256") or ""),
+            report["run"] not in spared,
         )
         for report in documents
         if report.get("run") and report.get("scenario") and report.get("ended") and "incident" not in report

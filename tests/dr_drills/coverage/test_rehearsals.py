@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from dr_drills.coverage.declared import list_declared_coverage
+from dr_drills.coverage.primaries import has_forced_failover
 from dr_drills.coverage.rehearsals import Subject, classify_failures, list_rehearsals, list_test_failover_rehearsals
 from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult
 from dr_drills.evidence.journal.event import Event, EventKind
@@ -21,6 +22,8 @@ from topology.model import Cloud, Drill
 
 DATABASE, HOTLINE = Subject("database", "citizen-db"), Subject("application", "petitions-hotline")
 SITE_CUT = ActiveFault("cut", "site", "donghai")
+PRIMARIES = {"site": {"citizen-db": "donghai"}, "host": {"citizen-db": "citizen-db-donghai-1"}}
+PROMOTION = {"service": "citizen-db", "phase": "promote"}
 DIRECT_LINKS = [ActiveFault("cut", "link", f"donghai-anxi-{carrier}") for carrier in ("unicom", "telecom")]
 
 
@@ -39,7 +42,8 @@ def build_run(
     """Return the journal of a drill with these faults, or of a switchover if there are none."""
     run, plan = Builder(), "failover" if faults else "switchover"
     script = {"services": ["citizen-db"], "faults": [one._asdict() for one in faults], "courses": [{"kind": plan}]}
-    run.at(0, EventKind.RUN_BEGAN, **{**FACTS, "script": script, **facts})
+    known = {"script": script, "primaries": PRIMARIES, "steps": [] if faults else [PROMOTION]}
+    run.at(0, EventKind.RUN_BEGAN, **{name: one for name, one in (FACTS | known | facts).items() if one is not None})
     for fault in faults:
         for kind in (EventKind.FAULT_INTENT, EventKind.FAULT_INJECTED):
             run.at(1, kind, fault=fault.fault, target={"kind": fault.kind, "name": fault.name})
@@ -100,10 +104,58 @@ def test_run_counts_only_from_its_fault_on() -> None:
 
 def test_loss_of_a_host_counts_only_for_what_needs_it() -> None:
     """The database's clients also run while an unrelated host is down, but that rehearses nothing for it."""
-    own, other = (ActiveFault("power", "host", name) for name in ("citizen-db-anxi-1", "certificates-anxi-1"))
+    own, other = (ActiveFault("power", "host", name) for name in ("citizen-db-donghai-1", "certificates-anxi-1"))
 
     assert judge(build_run([own], [application()])).keys() == {DATABASE, HOTLINE}
     assert judge(build_run([other], [application()])) == {}
+
+
+@pytest.mark.parametrize(
+    ("faults", "facts", "expected"),
+    [
+        ([SITE_CUT._replace(name="anxi")], {}, set()),
+        ([SITE_CUT._replace(name="changle")], {}, set()),
+        ([SITE_CUT], {"expect": {"outage": "healed"}}, set()),
+        ([ActiveFault("power", "host", "citizen-db-anxi-1")], {}, set()),
+        ([ActiveFault("stop-service", "host", "citizen-db-anxi-1")], {}, set()),
+        ([ActiveFault("stop-service", "host", "citizen-db-donghai-1")], {}, {DATABASE, HOTLINE}),
+        ([ActiveFault("power", "host", "petitions-hotline-anxi-1")], {}, {HOTLINE}),
+        (DIRECT_LINKS, {}, {DATABASE, HOTLINE}),
+        ([ActiveFault("cut", "link", name) for name, one in LINKS.items() if "changle" in one["between"]], {}, set()),
+        ([], {"steps": []}, set()),
+        ([SITE_CUT], {"primaries": None}, set()),
+        ([SITE_CUT], {"primaries": None, "steps": [PROMOTION]}, {DATABASE, HOTLINE}),
+    ],
+)
+def test_pass_counts_only_for_what_had_to_recover(faults, facts, expected) -> None:
+    """The primary is at donghai. An older journal does not say so, and counts only if it planned a promotion."""
+    assert judge(build_run(faults, [application()], **facts)).keys() == expected
+
+
+def test_failure_counts_although_the_primary_was_spared() -> None:
+    """A cloud that does not even survive the loss of its standby's site must not look rehearsed."""
+    assert judge(build_run([SITE_CUT._replace(name="anxi")], verdict="fail", rules=["R01"])) == {DATABASE: "fail"}
+
+
+@pytest.mark.parametrize(("served_from", "is_counted"), [("donghai", True), ("anxi", False)])
+def test_single_instance_counts_only_if_its_site_was_lost(monkeypatch, served_from: str, *, is_counted: bool) -> None:
+    """Its database fails over in both cases."""
+    monkeypatch.setattr("dr_drills.coverage.rehearsals.list_single_instance_applications", lambda _: {HOTLINE.name})
+
+    assert (HOTLINE in judge(build_run(applications=[{**application(), "served_from": served_from}]))) is is_counted
+
+
+@pytest.mark.parametrize(("site", "expected"), [("donghai", True), ("anxi", False)])
+def test_assessment_cites_only_a_drill_that_forced_a_failover(site: str, *, expected: bool) -> None:
+    """Otherwise the short outage after the loss of a standby would pass for the failover time."""
+    assert has_forced_failover(build_run([SITE_CUT._replace(name=site)])[0].data) is expected
+
+
+def test_plan_does_not_count_on_one_fixed_site() -> None:
+    """After its first run, the primary is at the other site for good."""
+    fixed = Drill(scenario="site-network-loss", site="donghai", schedule="Sat 02:00")
+
+    assert list_declared_coverage(load_quanzhou().model_copy(update={"drills": {"one": fixed}}), fixed) == set()
 
 
 @pytest.mark.parametrize(
@@ -138,6 +190,11 @@ def test_test_failover_passes_only_if_isolated_and_finished(changes: dict[str, A
         (Drill(scenario="city-partition"), {(DATABASE, "partition"), (HOTLINE, "partition")}),
         (Drill(scenario="host-crash"), {(DATABASE, "host"), (HOTLINE, "host")}),
         (Drill(scenario="test-failover", applications=(HOTLINE.name,)), {(HOTLINE, "test-failover")}),
+        (Drill(scenario="site-network-loss"), {(DATABASE, "site"), (HOTLINE, "site")}),
+        (Drill(scenario="site-network-loss", site="anxi"), {(DATABASE, "site"), (HOTLINE, "site")}),
+        (Drill(scenario="sync-lost-then-site-lost"), set()),
+        (Drill(scenario="server-stop", host="citizen-db-anxi-1"), set()),
+        (Drill(scenario="dr-isolated"), set()),
         (Drill(scenario="one-line-cut"), set()),
         (Drill(scenario="host-crash", level="tabletop"), set()),
     ],

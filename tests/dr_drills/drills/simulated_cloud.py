@@ -256,7 +256,7 @@ def build_scenario(
 
 A_LOST = PlanContext(("a",), "b")
 BY_LEASE = build_scenario(
-    "site-network-loss",
+    "site-network-loss-lease",
     ("a",),
     [PlanRequest(PlanKind.FAILOVER_BY_LEASE, A_LOST)],
     [PlanRequest(PlanKind.REPROTECT, A_LOST)],

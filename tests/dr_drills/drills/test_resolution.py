@@ -26,7 +26,7 @@ from topology.load import load_cloud
     [
         ("host-crash", TargetSelection(host="citizen-db-anxi-1"), "drill-target-unused", "host"),
         ("one-line-cut", TargetSelection(site="anxi"), "drill-target-unused", "site"),
-        ("site-network-loss", TargetSelection(), "drill-target-missing", "site"),
+        ("api-outage", TargetSelection(), "drill-target-missing", "site"),
         ("site-network-loss", TargetSelection(site="atlantis"), "drill-target-unknown", "atlantis"),
     ],
 )
@@ -69,17 +69,17 @@ def test_host_target_accepts_any_existing_host() -> None:
 
 
 @pytest.mark.parametrize(("example", "site", "plans"), [("hangzhou", "platform", 0), ("cma", "first", 2)])
-def test_host_crash_has_plans_between_sites_only_with_two_active_sites(example: str, site: str, plans: int) -> None:
+def test_host_failure_has_plans_between_sites_only_with_two_active_sites(example: str, site: str, plans: int) -> None:
     """With one active site, Patroni promotes a standby there and the drill only measures."""
     cloud = load_cloud(Path(topology.__path__[0]) / f"{example}.yaml")
     service = next(iter(cloud.of_kind("postgresql")))
     states, hosts = {service: SimpleNamespace(holder=site)}, {(service, site): "primary"}
 
     resolved = resolve_scenario(
-        load_named_scenario("host-crash"), ResolutionContext(cloud, states, hosts, TargetSelection()), "full"
+        load_named_scenario("frozen-primary"), ResolutionContext(cloud, states, hosts, TargetSelection()), "full"
     )
 
-    assert [fault.id for fault in resolved.faults] == ["power/host/primary"]
+    assert [fault.id for fault in resolved.faults] == ["freeze/host/primary"]
     assert len(resolved.courses + resolved.afterwards) == plans
     assert ResolvedScenario.parse(resolved.document()) == resolved
 
@@ -95,7 +95,7 @@ def test_fault_targets_a_server_by_its_role_and_not_by_its_order(second: dict | 
 
 @pytest.mark.parametrize(("primary_site", "statements"), [("donghai", 0), ("anxi", 1)])
 def test_loss_of_the_standbys_site_is_reported_as_no_test_of_a_failover(primary_site: str, statements: int) -> None:
-    """A scheduled drill names a fixed site, wherever the primary is on that day."""
+    """A drill may name a fixed site, wherever the primary is on that day."""
     cloud, states = load_cloud(Path(topology.__path__[0]) / "quanzhou.yaml"), {"citizen-db": None}
     context = ResolutionContext(cloud, states, {}, TargetSelection(site="donghai"))
     resolved = resolve_scenario(load_named_scenario("site-network-loss"), context, "full")

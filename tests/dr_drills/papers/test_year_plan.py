@@ -17,7 +17,7 @@ from tests.dr_drills.papers.town import NAME, NOW, Town, build_drill
 
 pytestmark = pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="systemd-analyze expands the schedules")
 
-SITE_LOSS = {"scenario": "site-network-loss", "site": "north", "schedule": "Sat 02:00"}
+SITE_LOSS = {"scenario": "site-network-loss", "schedule": "Sat 02:00"}
 REHEARSALS = {
     "windows": [{"schedule": "Sat 01:00", "window": "4h"}],
     "blackouts": [{"start": "2027-02-06", "until": "2027-02-13", "reason": {"zh": "春节", "en": "Spring Festival"}}],

@@ -29,7 +29,9 @@ NOW = datetime(2026, 12, 1, tzinfo=UTC)
 RUN = "site-network-loss-20261122T020000Z"
 TEST_RUN = "test-failover-20261122T020000Z"
 NOT_TESTED = {"en": "the cut was made at the hosts, so no router was tested", "zh": "在主机上切断网络，未检验路由器"}
-SCRIPT = {"scenario": {"mends": False}, "services": ["records"], "faults": [{"fault": "cut"}], "courses": []}
+CUT = {"fault": "cut", "kind": "site", "name": "donghai"}
+SCRIPT = {"scenario": {"mends": False}, "services": ["records"], "faults": [CUT], "courses": []}
+PRIMARIES = {"site": {"records": "donghai"}, "host": {}}
 ATTEMPTS = attempts(CLIENTS[:1])
 MEASURED = {**measured(CLIENTS[:1]), "attempts_sha256": hashlib.sha256(encode_attempts(ATTEMPTS)).hexdigest()}
 CONSENT = {"allow": ["site", "partition"]}
@@ -122,4 +124,5 @@ def create_town(root: Path, monkeypatch: pytest.MonkeyPatch) -> Town:
 def build_drill(changes: dict[str, Any] | None = None, **facts: Any) -> tuple[Event, ...]:
     """Return the events of a site loss that passed on production, with `changes` to its measurements."""
     defaults = {"cloud": NAME, "environment": "production", "not_tested": [NOT_TESTED], "script": SCRIPT}
+    defaults |= {"primaries": PRIMARIES}
     return site_lost({**MEASURED, **(changes or {})}, **{**defaults, **facts})

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from dr_drills.drills.forecast import predict_steps, predict_timeline
@@ -32,7 +34,7 @@ ISSUED = {
     *("dr-isolated", "carrier-loss", "both-active-lost", "slow-direct-line", "disk-full", "api-outage"),
     *("switchover-and-back", "full-failback", "survivor-alone", "frozen-primary", "sync-lost-then-site-lost"),
     *("false-alarm", "site-network-loss-fast", "site-network-loss-unattended", "clock-step"),
-    *("host-network-loss", "server-stop", "service-freeze", "service-stop", "disk-stall"),
+    *("host-network-loss", "server-stop", "service-freeze", "service-stop", "disk-stall", "site-network-loss-lease"),
 }
 CATALOGUE = sorted(ISSUED | RECOVERY_SCENARIOS)
 NEEDED = {"site": "donghai", "carrier": "telecom", "host": "citizen-db-anxi-1"}
@@ -60,7 +62,8 @@ def build_context(choice: TargetSelection | None = None, holder: str = "donghai"
 
 def written(name: str, holder: str = "donghai", site: str = "donghai") -> ResolvedScenario:
     scenario = load_named_scenario(name)
-    chosen = TargetSelection(**{need: {**NEEDED, "site": site}[need] for need in scenario.needs})
+    needs = {*scenario.needs, *("site" for fault in scenario.faults if fault.target == "site")}
+    chosen = TargetSelection(**{need: {**NEEDED, "site": site}[need] for need in needs})
     return resolve_scenario(scenario, build_context(chosen, holder), scenario.levels[-1])
 
 
@@ -118,9 +121,33 @@ def test_resolved_scenario_survives_json_round_trip(name: str) -> None:
 def test_scenario_without_required_target_is_wrong_usage() -> None:
     """The message names the missing option."""
     with pytest.raises(WrongUsage) as refused:
-        resolve_scenario(load_named_scenario("site-network-loss"), build_context(), "full")
+        resolve_scenario(load_named_scenario("api-outage"), build_context(), "full")
 
     assert "--site" in refused.value.fix.en
+
+
+@pytest.mark.parametrize("holder", ["donghai", "anxi"])
+@pytest.mark.parametrize("name", sorted(name for name in ISSUED if name.startswith(("site-", "survivor"))))
+def test_site_loss_without_a_site_takes_the_primarys_site(name: str, holder: str) -> None:
+    """A schedule thus moves the primary every time, and the report names the site."""
+    resolved = resolve_scenario(load_named_scenario(name), build_context(holder=holder), "full")
+
+    assert (resolved.faults[0].name, resolved.choice.site) == (holder, holder)
+
+
+@pytest.mark.parametrize("name", ["site-network-loss", "site-power-loss", "host-crash", "site-network-loss-lease"])
+@pytest.mark.parametrize("failover", ["fast", "lease"])
+def test_plain_scenarios_use_the_failover_of_the_tier(name: str, failover: str) -> None:
+    """The agents are held back only if the tier has none, or the scenario's name asks for the lease."""
+    cloud = city.cloud()
+    tiers = {key: tier.model_copy(update={"failover": failover}) for key, tier in cloud.tiers.items()}
+    context = replace(build_context(), cloud=cloud.model_copy(update={"tiers": tiers}))
+
+    resolved = resolve_scenario(load_named_scenario(name), context, "full")
+
+    by_lease = failover == "lease" or name.endswith("-lease")
+    assert resolved.scenario.recovery.is_unattended is not by_lease
+    assert [request.kind for request in resolved.courses] == ["failover-by-lease"] * by_lease
 
 
 def test_unknown_site_error_lists_known_sites() -> None:
