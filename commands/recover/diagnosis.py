@@ -57,6 +57,16 @@ class CloudDiagnosis:
         ]
         return bool(unread) and not any(host.report or host.server == "SHUTOFF" for host in unread)
 
+    def has_all_hosts_back(self, service: str) -> bool:
+        """Return whether every server of a database is primary or replicating, whatever else is wrong in the cloud."""
+        if service not in self.state.worlds or not self.assessment.diagnoses[service].is_healthy:
+            return False
+        world = self.state.worlds[service]
+        names = {one.host.name for one in self.state.hosts if one.host.service == service}
+        standbys = [world.nodes[site] for site in world.database_sites if site != world.holder]
+        is_streaming = all(one.streaming is Tristate.YES for one in standbys)
+        return self.is_healthy or (is_streaming and not any(one.where in names for one in self.findings))
+
     def list_unconfirmed_sites(self) -> list[str]:
         """Return the sites whose databases the plan must find off, although neither SSH nor Nova reaches them."""
         steps = self.assessment.planned.steps if self.assessment.planned else ()

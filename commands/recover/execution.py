@@ -38,6 +38,7 @@ class RecoverResult:
     services: Mapping[str, Any] = field(default_factory=dict)
     way_out: Mapping[str, Any] | None = None
     runs: list[Mapping[str, Any]] = field(default_factory=list)
+    closed: list[Mapping[str, Any]] = field(default_factory=list)
     findings: list[Mapping[str, Any]] = field(default_factory=list)
     remaining: list[Mapping[str, Any]] = field(default_factory=list)
     warnings: list[Mapping[str, Any]] = field(default_factory=list)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.drill.live import DrillProgressPrinter
+from commands.drill.run import report_run
 from commands.injector import find_lab
 from commands.plan_text import TO_TYPE, WRONG, build_section, describe_signing, format_command
 from commands.recover import output
@@ -170,6 +171,7 @@ class RecoverCommand:
             return 0 if diagnosis.is_healthy else AnswerNo.exit_code
         while not diagnosis.is_healthy and self._act_or_take_over(diagnosis):
             diagnosis = self._diagnose()
+        self._close_incidents(diagnosis)
         self._show(diagnosis)
         if diagnosis.is_healthy:
             return 0
@@ -181,6 +183,14 @@ class RecoverCommand:
             more += [TO_REJOIN, format_command("govcloud", "recover", self._path)]
         self._show_commands(diagnosis, more)
         return (self._plan_code if diagnosis.assessment.planned else 0) or AnswerNo.exit_code
+
+    def _close_incidents(self, diagnosis: CloudDiagnosis) -> None:
+        """Complete the reports of the incidents whose hosts have rejoined without a plan."""
+        from dr_drills.drills.incident_closing import close_incidents
+
+        if not self._options.plan_only:
+            closed = close_incidents(self._inspector.opened, diagnosis.has_all_hosts_back, self._console.note)
+            self.result.closed += [report_run(self._console, one) for one in closed]
 
     def _act_or_take_over(self, diagnosis: CloudDiagnosis) -> bool:
         """Take the next action or, if another command holds the cloud's lock, stop that command first."""
@@ -323,6 +333,7 @@ class RecoverCommand:
                 continue
             situations = [service.situation for service in diagnosis.assessment.diagnoses.values()]
             if (now := (situations, {(finding.id, finding.where) for finding in diagnosis.findings})) != before:
+                self._close_incidents(diagnosis)
                 self._show(diagnosis)
                 self._show_commands(diagnosis)
             before = now

@@ -50,7 +50,7 @@ def list_earlier_runs(runs: Sequence[RecordedRun], services: Sequence[str], down
     """
     found: dict[str, IncidentRun] = {}
     for name in services:
-        last = next((run for run in reversed(runs) if _has_changed_service(run, name)), None)
+        last = next((run for run in reversed(runs) if has_changed_service(run, name)), None)
         chain = [one for one in list_incident_runs(RunRecord(last.events if last else ())) if name in one["services"]]
         was_restored = any(name in one["restored_at"] for one in chain)
         if chain and not chain[-1]["ends_incident"] and not (name in down and was_restored):
@@ -59,7 +59,8 @@ def list_earlier_runs(runs: Sequence[RecordedRun], services: Sequence[str], down
     return sorted(found.values(), key=lambda one: one["began"])
 
 
-def _has_changed_service(run: RecordedRun, service: str) -> bool:
+def has_changed_service(run: RecordedRun, service: str) -> bool:
+    """Return whether a run may have moved or stopped a database."""
     facts = run.events[0].data if run.events else {}
     return service in facts.get("script", {}).get("services", ()) and (
         "incident" in facts or has_made_changes(run.events)

@@ -11,6 +11,8 @@ from inventories.fleet import Host
 
 OUTAGE_TIMEOUT_S, TIMEOUT_S = 4.0, 15.0
 """How long the hosts may take. While the service is down, the wait adds to the outage."""
+CREATED_AT_SCRIPT = 'stat -c %W "$1" 2>/dev/null || echo 0'
+"""Prints when a file was created, as Unix time; 0 if it is missing or the file system does not say."""
 
 
 @dataclass(frozen=True)

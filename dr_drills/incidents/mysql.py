@@ -8,12 +8,13 @@ from datetime import datetime
 from pathlib import PurePosixPath
 from typing import Any
 
-from dr_drills.incidents.database_hosts import OUTAGE_TIMEOUT_S, TIMEOUT_S, DatabaseHosts
+from dr_drills.evidence.report.incident_runs import ReturnedData
+from dr_drills.incidents.database_hosts import CREATED_AT_SCRIPT, OUTAGE_TIMEOUT_S, TIMEOUT_S, DatabaseHosts
 from health.probes.http_client import ProbeClient
 from health.probes.mysql import read_member
 from inventories.fleet import Host
 from playbooks.host.mysql.gtids import count_gtids, subtract_gtids
-from playbooks.host.mysql.settings import DIVERGED, STATE
+from playbooks.host.mysql.settings import DATA, DIVERGED, STATE
 
 LIST_RECORDS_SCRIPT = (
     f'for file in {STATE}/saved.json {DIVERGED}/*.json; do [ ! -f "$file" ] || tr -d "\\n" <"$file"; echo; done'
@@ -25,6 +26,18 @@ def read_commits(access: DatabaseHosts, server: Host, _since: float | None) -> l
     """Return the Unix time of the member's newest commit, if its agent knows it."""
     applied_at = read_member(ProbeClient(access.credentials, OUTAGE_TIMEOUT_S), server.address).applied_at
     return [applied_at] if applied_at else []
+
+
+def has_every_write(_access: DatabaseHosts, _server: Host) -> bool:
+    """Return false: any two members can commit, so no single one is sure to have every write."""
+    return False
+
+
+def inspect_data(access: DatabaseHosts, server: Host, since: float) -> ReturnedData:
+    """Return whether the member still has its data. It compares its transactions with the group's whenever it joins."""
+    argv = ("sh", "-c", CREATED_AT_SCRIPT, "created", str(DATA / "auto.cnf"))
+    is_kept = 0 < float(access.hosts.run(server.name, argv, TIMEOUT_S)) <= since
+    return ReturnedData.COMPARED if is_kept else ReturnedData.CHANGED
 
 
 def list_saved_copies(access: DatabaseHosts, server: Host) -> list[dict[str, Any]]:

@@ -7,8 +7,10 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
+from dr_drills.evidence.report.incident_runs import ReturnedData
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
-from dr_drills.incidents.database_hosts import TIMEOUT_S, DatabaseHosts
+from dr_drills.failover.observe.postgresql_loss import IS_COMPLETE, QUERY_TIMEOUT_S, RUN_QUERY_SCRIPT
+from dr_drills.incidents.database_hosts import CREATED_AT_SCRIPT, TIMEOUT_S, DatabaseHosts
 from inventories.fleet import Host
 
 FIND_COMMITS_SCRIPT = r"""
@@ -31,6 +33,10 @@ LIST_COPIES_SCRIPT = (
     'for file in /var/lib/postgresql/diverged/*/diverged.json; do [ ! -f "$file" ] || '
     'echo "$(date -r "$file" +%s.%N) $(cat "$file")"; done'
 )
+INSPECT_DATA_SCRIPT = (
+    f"{POSTGRESQL_PATHS_SCRIPT}set -- $data/PG_VERSION /var/lib/postgresql/diverged/.count; {CREATED_AT_SCRIPT}; "
+    '[ ! -f "$2" ] || { date -r "$2" +%s.%N; cat "$2"; }'
+)
 
 
 def read_commits(access: DatabaseHosts, server: Host, since: float | None) -> list[float]:
@@ -48,6 +54,29 @@ def format_wal_time(at: float | None) -> str:
 def parse_commits(output: str, since: float | None) -> list[float]:
     times = sorted(datetime.fromisoformat(word).replace(tzinfo=UTC).timestamp() for word in output.split())
     return sorted({*times[-1:], *[at for at in times if since and at > since][:1]})
+
+
+def has_every_write(access: DatabaseHosts, server: Host) -> bool:
+    """Return whether this is a standby with the primary's record that every commit waits for it."""
+    argv = ("sh", "-c", RUN_QUERY_SCRIPT, "partner", IS_COMPLETE, server.name)
+    return access.hosts.run(server.name, argv, QUERY_TIMEOUT_S).strip() == "1"
+
+
+def inspect_data(access: DatabaseHosts, server: Host, since: float) -> ReturnedData:
+    """Return what has become of the server's data, from its age and from the count that precedes a rewind.
+
+    That count outlasts a saved copy which an operator has deleted. Only WAL beyond the fork shows that the server came
+    back with its newest data, and not from a snapshot.
+    """
+    created, *count = access.hosts.run(server.name, ("sh", "-c", INSPECT_DATA_SCRIPT), TIMEOUT_S).split(maxsplit=2)
+    if not 0 < float(created) <= since:
+        return ReturnedData.CHANGED
+    counted = json.loads(count[1]) if count and float(count[0]) >= since else None
+    if counted is None or counted["history"] == json.loads(counted["remote"]):
+        return ReturnedData.KEPT
+    if counted["transactions"] or not counted["exact"]:
+        return ReturnedData.CHANGED
+    return ReturnedData.COMPARED if counted["wal_bytes"] else ReturnedData.KEPT
 
 
 def list_saved_copies(access: DatabaseHosts, server: Host) -> list[dict[str, Any]]:

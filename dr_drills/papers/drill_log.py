@@ -220,6 +220,8 @@ def _describe_incident(_cloud: Cloud, event: Event, _later: Sequence[Event]) -> 
     """Describe any other event, such as a resume or the loss of etcd, so that none is left out of the record."""
     label = capitalize(words.KINDS.get(event.kind, Text(event.kind, event.kind)))
     is_unexpected = event.kind not in {EventKind.STORE_BACK, EventKind.STEP_WAITING, EventKind.HOSTS_READ}
+    if event.data.get("closes") and event.kind == EventKind.RESUMED:
+        return _Line(Text("Close the incident, because its hosts are back", "主机均已恢复，结束该事件"))
     return _Line([label, *_list_details(event.data, "reason")], "", is_unexpected)
 
 

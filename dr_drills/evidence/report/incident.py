@@ -12,14 +12,17 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from dr_drills.evidence.report.incident_runs import IncidentRun, format_time, list_incident_runs
+from dr_drills.evidence.report.incident_runs import IncidentRun, ReturnedData, format_time, list_incident_runs
 from dr_drills.evidence.report.record import RunRecord
+from topology.planning.steps import PlanKind
 
 Figures = dict[str, Any]
 SAME_COMMIT_S = 0.001
 """Two hosts' times for one commit can differ by this much, because some sources round to milliseconds."""
 MAX_STANDBY_GAP_S = 30.0
 """A lost standby that returns further behind the promoted copy than this may have come back from a snapshot."""
+LOSSLESS_PLANS = frozenset({PlanKind.FAILOVER, PlanKind.SERVE_ALONE, PlanKind.RESTART, PlanKind.CITY_SWITCHOVER})
+"""The plans that can open an incident and keep a primary with every acknowledged write."""
 
 
 @dataclass(frozen=True)
@@ -91,19 +94,39 @@ class ServiceEvidence:
     def has_every_acknowledged_write(self) -> bool:
         """Whether the promoted copy is proved complete, so that any commits that it lacks were never acknowledged.
 
-        Either it had the record that commits waited for it, or each commit needed two sites, and of the two that were
-        lost, one came back without a later commit.
+        Either it had the record that commits waited for it, or the standby with that record had nothing to save, or
+        each commit needed two sites, and of the two that were lost, one came back without a later commit.
         """
         if not self.failed_runs:
             return False
         run, kept = self.failed_runs[0], self.kept_at
         if self.name in run.get("lossless", ()) and run["to"] == self.failed_runs[-1]["to"]:
             return True
+        unchanged = {
+            name for name, one in self.returned.get("data", {}).items() if one["state"] != ReturnedData.CHANGED
+        }
+        if any(host.get("has_every_write") and host["host"] in unchanged for host in self._list_hosts([run])):
+            return True
         if self.name not in run.get("at_two_sites", ()) or kept is None or self.last_old_commit is None:
             return False
         contained = {site for one in self.runs for site in one.get("contained", {}).get(self.name, ())}
         hosts = (host for host in self._returned_hosts if host["site"] in contained)
         return len(run["lost"]) == 2 and any(max(host["commits"]) > kept - MAX_STANDBY_GAP_S for host in hosts)
+
+    @cached_property
+    def has_nothing_to_save(self) -> bool:
+        """Whether the hosts themselves show that nothing is missing. This needs no reading from before they rejoined.
+
+        A host saves its later commits before it discards them. Where a plan could lose writes, each lost host must also
+        be known to have compared its data.
+        """
+        hosts = self.returned.get("data", {}).values()
+        if not hosts or self.returned["errors"] or any(one["state"] == ReturnedData.CHANGED for one in hosts):
+            return False
+        lossy = [run for run in self.runs if run["may_lose_data"]]
+        lost = [one for one in hosts if any(one["site"] in run["lost"] for run in lossy)]
+        is_known = bool(lossy) or self.runs[0]["plan"] in LOSSLESS_PLANS
+        return is_known and all(one["state"] == ReturnedData.COMPARED for one in lost)
 
     def bound_outage(self) -> Figures:
         served = max(self.old_commits, default=None)
@@ -129,7 +152,7 @@ class ServiceEvidence:
             nothing = {"low_s": 0.0, "high_s": 0.0, "transactions": 0, "exact": True}
             return {"from": at, "until": at, **nothing, "at_two_sites": True}
         is_nothing_lost = kept is not None and last is not None and last <= kept + SAME_COMMIT_S
-        if not count and not (count == 0 and is_nothing_lost):
+        if not count and not (count == 0 and (is_nothing_lost or self.has_nothing_to_save)):
             count = None
         lost = [at for at in self.old_commits if count and kept is not None and at > kept + SAME_COMMIT_S]
         # Until the new primary took a write, the old one may have accepted some that only it holds.

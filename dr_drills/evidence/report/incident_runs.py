@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
+from enum import StrEnum
 from typing import Any
 
 from dr_drills.evidence.journal.event import Event, EventKind
@@ -19,6 +20,17 @@ IncidentRun = Mapping[str, Any]
 BEFORE, AFTER = "before", "after"
 """The ids of the `hosts-read` events: before the plan changes anything, and after it has ended."""
 PROVING_WRITE_RULE = "verify-write"
+
+
+class ReturnedData(StrEnum):
+    """What has become of the data that a database host had when an incident began."""
+
+    CHANGED = "changed"
+    """The host had commits to save, or its data was replaced."""
+    KEPT = "kept"
+    """The host has the same data directory, and had nothing to save."""
+    COMPARED = "compared"
+    """As KEPT, and the host is known to have looked for later commits in its newest data."""
 
 
 def parse_time(at: str) -> float:
@@ -43,7 +55,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
     """Return one run's evidence. `seen_down`, `*_at` and the hosts' `commits` are Unix times."""
     facts, events = record.facts, record.events
     script, readings = facts["script"], {event.row: event.data for event in record.select_events(EventKind.HOSTS_READ)}
-    request, is_completed = script["courses"][0], bool(record.ended and record.ended.data.get("completed"))
+    request = script["courses"][0]
     # Only a plan with an approved promotion rules out that the cluster recovered by itself at an earlier step.
     promotion = next((event for event in events if event.row == "promote" and record.approvals), events[0])
     restored = {name: at for name in script["services"] if (at := _find_first_write(record, name))}
@@ -75,9 +87,19 @@ def _extract_run(record: RunRecord) -> IncidentRun:
         "interruption_s": None if facts["incident"]["seen_down"] else (longest or {}).get("high_s"),
         "hosts": readings.get(BEFORE, {}).get("hosts", []),
         "returned": readings.get(AFTER, {}).get("services", {}),
-        "ends_incident": is_completed and AFTER in readings,
+        "ends_incident": _ends_incident(record),
         "decisions": list(_list_decisions(record)),
     }
+
+
+def _ends_incident(record: RunRecord) -> bool:
+    """Return whether a run read the returned hosts and then ended, either with its plan or when it was closed later."""
+    readings = [event for event in record.select_events(EventKind.HOSTS_READ) if event.row == AFTER]
+    if not (readings and record.ended):
+        return False
+    if readings[-1].data.get("closes"):
+        return record.ended.seq > readings[-1].seq
+    return bool(record.ended.data.get("completed"))
 
 
 def _find_first_write(record: RunRecord, service: str) -> float | None:
@@ -111,6 +133,8 @@ def _list_decisions(record: RunRecord) -> Iterator[dict[str, Any]]:
 
 
 def _describe_start(event: Event, plan: str) -> Text:
+    if event.data.get("closes"):
+        return Text("closed the incident, because its hosts were back", "因主机均已恢复而结束该事件")
     if event.kind == EventKind.RESUMED:
         return Text(f"reopened the interrupted plan {plan}", f"接续已中断的方案 {plan}")
     return Text(f"started the plan {plan}", f"开始执行方案 {plan}")
