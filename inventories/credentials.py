@@ -81,6 +81,9 @@ class CloudSecrets:
 
     The first database service uses plain account names (`superuser`); later ones are prefixed (`archive.superuser`).
     `ssh_key` is empty as long as hosts are accessed with the key pairs that Nova generated.
+
+    `time_zones` has the time zone of each service whose databases share one. It is not secret, but like the passwords
+    it is chosen at the service's first deployment, and must outlive all its hosts.
     """
 
     authority: CertificatePair
@@ -88,6 +91,7 @@ class CloudSecrets:
     passwords: Mapping[str, str] = field(repr=False)
     ssh_key: str = field(default="", repr=False)
     renewal: Renewal | None = None
+    time_zones: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def authorities(self) -> tuple[CertificatePair, ...]:
@@ -122,7 +126,19 @@ def refresh_secrets(registry: HostRegistry, before: CloudSecrets | None, now: da
         for host in registry.hosts
     }
     known = {**old.passwords, **application_secrets.generate_missing_secrets(registry.cloud, old.passwords)}
-    return replace(old, hosts=hosts, passwords=_fill_passwords(_list_accounts(registry, before), known))
+    passwords = _fill_passwords(_list_accounts(registry, before), known)
+    return replace(old, hosts=hosts, passwords=passwords, time_zones=choose_time_zones(registry, old))
+
+
+def choose_time_zones(registry: HostRegistry, old: CloudSecrets) -> dict[str, str]:
+    """Return the services' time zones. A deployed service keeps its own, unless the topology declares another."""
+    zones = dict(old.time_zones)
+    for name, service in registry.cloud.services.items():
+        if choose := get_kind_spec(service.kind).choose_time_zone:
+            # Version 1 recorded none, and its default was UTC.
+            is_deployed = any(host.name in old.hosts for host in registry.of_service(name))
+            zones[name] = choose(registry.cloud, name, zones.get(name, "+00:00" if is_deployed else None))
+    return zones
 
 
 def issue_host_certificate(
@@ -222,6 +238,7 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
             "database_passwords": {
                 name: _database_passwords(registry, credentials, name) for name in list_databases(cloud)
             },
+            "database_time_zones": choose_time_zones(registry, credentials),
             "flow_passwords": {
                 name: derive_flow_passwords(cloud, name, credentials.passwords)
                 for name in select_capable_services(cloud, lambda kind: kind.runs_data_flows)

@@ -94,7 +94,8 @@ def advance_renewal(registry: HostRegistry, old: CloudSecrets, now: datetime) ->
         old.ssh_key if other.ssh_key else None,
     )
     passwords = {**old.passwords, **other.passwords}
-    new = CloudSecrets(other.authority or old.authority, {}, passwords, other.ssh_key or old.ssh_key, former)
+    authority, ssh_key = other.authority or old.authority, other.ssh_key or old.ssh_key
+    new = replace(old, authority=authority, passwords=passwords, ssh_key=ssh_key, renewal=former)
     return _reissue_certificates(registry, new, now)
 
 

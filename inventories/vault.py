@@ -88,6 +88,7 @@ def _serialize_secrets(credentials: CloudSecrets) -> dict[str, Any]:
         "passwords": {name: mark_secret(password) for name, password in credentials.passwords.items()},
         **({"ssh_key": mark_secret(credentials.ssh_key)} if credentials.ssh_key else {}),
         **({"renewal": _serialize_renewal(credentials.renewal)} if credentials.renewal else {}),
+        **({"time_zones": dict(credentials.time_zones)} if credentials.time_zones else {}),
     }
 
 
@@ -109,7 +110,8 @@ def _parse_secrets(data: dict[str, Any]) -> CloudSecrets:
     hosts = {name: _parse_pair(pair) for name, pair in data["hosts"].items()}
     passwords = {name: str(password) for name, password in data["passwords"].items()}
     renewal = _parse_renewal(data["renewal"]) if "renewal" in data else None
-    return CloudSecrets(_parse_pair(data["authority"]), hosts, passwords, data.get("ssh_key", ""), renewal)
+    authority, zones = _parse_pair(data["authority"]), data.get("time_zones", {})
+    return CloudSecrets(authority, hosts, passwords, data.get("ssh_key", ""), renewal, zones)
 
 
 def _parse_renewal(data: dict[str, Any]) -> Renewal:

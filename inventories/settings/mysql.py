@@ -78,7 +78,7 @@ def _derive_options(registry: HostRegistry, name: str) -> dict[str, Any]:
         "max_connections": service.connections + PROBE_CONNECTIONS + 20,
         "innodb_buffer_pool_size": f"{(service.flavor.ram_gb * MIB_PER_GIB - FIXED_MEMORY_MIB) * 2 // 3}M",
         "lower_case_table_names": settings.lower_case_table_names,
-        "default_time_zone": settings.time_zone,
+        "default_time_zone": mysql.choose_time_zone(registry.cloud, name, None),
         **({} if settings.sql_mode is None else {"sql_mode": ",".join(settings.sql_mode)}),
     }
 

@@ -119,6 +119,7 @@ def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed
     size_mb = compute_size_limit_gb(registry.cloud, need) * MIB_PER_GIB
     disk_mb = (service.volume_gb or service.flavor.disk_gb) * MIB_PER_GIB
     temp_file_mb = max(MIN_TEMP_FILE_MB, min(size_mb, disk_mb // TEMP_FILE_VOLUME_SHARE // connections))
+    inherited = None if "timezone" in service.parameters else registry.cloud.time_zone
     return {
         "name": need.storage_name,
         "owner": need.storage_name,
@@ -130,6 +131,8 @@ def _describe_need(registry: HostRegistry, service_name: str, need: ResolvedNeed
             "temp_file_mb": None if "temp_file_limit" in service.parameters else temp_file_mb,
         },
         **({"extensions": list(need.spec.extensions)} if need.spec.extensions else {}),
+        **need.spec.model_dump(include={"collation", "time_zone"}, exclude_none=True),
+        **({"initial_time_zone": inherited} if inherited else {}),
         **({} if service.pooler == "none" else {"pool_size": _size_pool(service, need.spec.connections)}),
     }
 

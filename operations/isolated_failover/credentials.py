@@ -14,11 +14,15 @@ from topology.model import Cloud
 
 @dataclass(frozen=True)
 class IsolatedCredentials:
-    """The credentials of a test failover: a CA, a certificate per test server, and passwords by secret name."""
+    """The credentials of a test failover: a CA, a certificate per test server, and passwords by secret name.
+
+    `time_zones` are those that production's services were deployed with, which their copies must have too.
+    """
 
     ca_certificate: str
     certificates: Mapping[str, CertificatePair]
     passwords: Mapping[str, str] = field(repr=False)
+    time_zones: Mapping[str, str] = field(default_factory=dict)
 
 
 def create_credentials(cloud: Cloud, plan: IsolatedFailoverPlan, production: Mapping[str, str]) -> IsolatedCredentials:

@@ -79,6 +79,7 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
         "mysql_backup": {},
         "mysql_needs_second_site": False,
         "database_passwords": {copy.service: passwords},
+        "database_time_zones": roles.credentials.time_zones,
         "govcloud_address": copy.address,
         "govcloud_site_role": "active",
         "base_repositories": [{"url": f"file://{REPOSITORY}"}],

@@ -28,9 +28,10 @@ from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.scratch import open_scratch_copy
 from operations.restore.service import RestoreService
+from playbooks.host.database.patroni_collations import build_locale
 from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
+from topology.derived.database_packages import list_database_packages
 from topology.model import Cloud
-from topology.model.extensions import list_extension_packages
 from topology.model.releases import POSTGRESQL_HOME
 
 DATA = DataDirectory(POSTGRESQL_HOME, ("postgresql",))
@@ -50,6 +51,7 @@ SELECT json_build_object(
     'bytes', pg_database_size(current_database()),
     'tables', (SELECT count(*) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
                WHERE relkind IN ('r', 'p') AND nspname !~ '^(pg_|information_schema$)'),
+    'time_zone', current_setting('TimeZone'),
     'now', extract(epoch FROM clock_timestamp()),
     'current_at', extract(epoch FROM greatest(pg_last_xact_replay_timestamp(),
         (SELECT last_msg_send_time FROM pg_stat_wal_receiver WHERE latest_end_lsn <= pg_last_wal_replay_lsn()))),
@@ -109,8 +111,8 @@ def list_backup_readers(registry: HostRegistry, service: str) -> list[PlannedHos
 
 
 def list_packages(cloud: Cloud, service: str, needs: Iterable[ResolvedNeed]) -> tuple[str, ...]:
-    platform, extensions = cloud.get_platform(service), (name for need in needs for name in need.spec.extensions)
-    return (platform.postgresql_package, *list_extension_packages(extensions, platform.postgresql))
+    platform = cloud.get_platform(service)
+    return (platform.postgresql_package, *list_database_packages([need.spec for need in needs], platform.postgresql))
 
 
 def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None:
@@ -159,10 +161,13 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
     run("systemctl", "daemon-reload")
     run("systemctl", "start", f"postgresql@{version}-test")
     create = sql.SQL(
-        "CREATE ROLE {0} LOGIN PASSWORD {1}; CREATE DATABASE {0} OWNER {0} TEMPLATE template0;"
+        "CREATE ROLE {0} LOGIN PASSWORD {1}; CREATE DATABASE {0} OWNER {0} TEMPLATE template0 {2};"
         " REVOKE ALL ON DATABASE {0} FROM PUBLIC;\n"
     )
-    script = (create.format(sql.Identifier(need.storage_name), passwords[need.secret_name]) for need in needs)
+    script = (
+        create.format(sql.Identifier(need.storage_name), passwords[need.secret_name], build_locale(need.spec.collation))
+        for need in needs
+    )
     run_sql(hosts.runner, copy.name, LIVE_SOCKET, "postgres", "".join(one.as_string() for one in script))
 
 
@@ -184,8 +189,8 @@ def _copy_database(
     before = json.loads(run_sql(production.hosts, source.host, source.socket, name, DESCRIBE_DATABASE))
     install = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA {} CASCADE;\n")
     extensions = [install.format(*map(sql.Identifier, pair)).as_string() for pair in before["extensions"].items()]
-    if extensions:
-        run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, "".join(extensions) + GRANT_EXTENSION_TABLES)
+    zone = sql.SQL("ALTER DATABASE {} SET timezone = {};\n").format(sql.Identifier(name), before["time_zone"])
+    run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, zone.as_string() + "".join(extensions) + GRANT_EXTENSION_TABLES)
     dump = (*AS_POSTGRES, "nice", "pg_dump", "-Fc", "-Z1", "--no-subscriptions", "-h", source.socket, name)
     # The load runs functions that a department wrote, so it logs in as the application and not as the superuser.
     # That role may not comment on an extension that the superuser has installed.

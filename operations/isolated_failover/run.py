@@ -9,7 +9,7 @@ import signal
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -31,7 +31,9 @@ from dr_drills.evidence.journal.file import Journal
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, convert_os_error
 from govcloud.interrupts import allow_interrupts, install_signal_handlers
 from govcloud.text import Text
+from inventories.credentials import choose_time_zones
 from inventories.loading import stack_output_reader
+from inventories.operator_credentials import open_vault
 from inventories.process_dirs import own_process_dir
 from inventories.runtime import write_private
 from inventories.ssh_keys import derive_public_key, generate_ssh_key
@@ -167,6 +169,8 @@ def _prepare_test(
     )
     require_quota(api, spec)
     credentials = create_credentials(cloud, plan, connection.credentials.passwords)
+    if stored := open_vault(inventory, os.environ, note).read(()):
+        credentials = replace(credentials, time_zones=choose_time_zones(inventory.registry, stored))
     return PreparedTest(production, api, spec, credentials, bundle, folder)
 
 

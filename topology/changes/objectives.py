@@ -8,9 +8,10 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, WorkloadChange, pair_entries
-from topology.changes.rules import UNKNOWN_OUTCOME, WEAKER_BACKUPS, WEAKER_OBJECTIVE, WEAKER_REPLICATION
+from topology.changes.rules import REFUSED_CHANGE, UNKNOWN_OUTCOME, WEAKER_BACKUPS, WEAKER_OBJECTIVE, WEAKER_REPLICATION
 from topology.derived.applications import DeclaredApplication
 from topology.derived.backup_space import DEFAULT_DAYS
+from topology.derived.database_packages import needs_locales
 from topology.derived.service_kind import is_database
 from topology.diagnostics.rules import ValidationRule
 from topology.model import Service, Tier
@@ -143,6 +144,24 @@ def _find_weaker_needs(old: DeclaredApplication, new: DeclaredApplication) -> It
                 f"新服务器将缺少 {name} 及其备份可能仍在使用的扩展的软件包",
             )
             yield Harm(WEAKER_BACKUPS, (*path, "extensions"), message)
+        if was.collation != now.collation:
+            message = Text(
+                f"the collation of {name} can change only while its database is empty",
+                f"{name} 的排序规则仅在其数据库为空时可以更改",
+            )
+            yield Harm(REFUSED_CHANGE, (*path, "collation"), message)
+        if needs_locales(was) and not needs_locales(now):
+            message = Text(
+                f"new servers lack the locale that the backups of {name} may still use",
+                f"新服务器将缺少 {name} 的备份可能仍在使用的区域设置",
+            )
+            yield Harm(WEAKER_BACKUPS, (*path, "collation"), message)
+        if now.time_zone and was.time_zone != now.time_zone:
+            message = Text(
+                f"if {name} has another time zone, its sessions are ended, and its stored local times stay as they are",
+                f"若 {name} 现用其他时区，其会话将被终止，已存储的本地时间不会换算",
+            )
+            yield Harm(REFUSED_CHANGE, (*path, "time_zone"), message)
 
 
 def _find_removed_backup_jobs(old: DeclaredApplication, new: DeclaredApplication) -> Iterator[Harm]:

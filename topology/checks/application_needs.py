@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import PurePosixPath
+from zoneinfo import available_timezones
 
 from govcloud.text import Text
 from topology.checks.application_rules import build_application_check, list_described_applications
@@ -19,6 +20,8 @@ from topology.derived.need_values import APPLICATION_VALUE, MARK_VALUE
 from topology.derived.program_files import is_reserved_path, is_system_directory
 from topology.derived.service_kind import list_databases, matches_kind, select_services, suggest_adding_service
 from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
+from topology.language.suggestions import suggest_value
+from topology.language.time_zones import find_time_zone
 from topology.model import Cloud
 from topology.model.applications import Need
 
@@ -34,6 +37,8 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "size_gb": ("database", "bucket", "folder"),
     "history_gb": ("bucket", "folder"),
     "extensions": ("database",),
+    "collation": ("database",),
+    "time_zone": ("database",),
     "memory_mb": ("cache",),
     "keyspace_events": ("cache",),
     "sql_files": ("database",),
@@ -101,6 +106,9 @@ def _list_unusable_options(application: DeclaredApplication, need: Need) -> Iter
     if need.length and need.secret == "given":  # noqa: S105 - the kind of the secret, not its value
         message = Text("length applies only to a generated secret", "length 仅适用于生成的密钥")
         yield "length", message, Text("remove length", "请删除 length")
+    if need.database and need.time_zone and not find_time_zone(need.time_zone):
+        message = Text(f"there is no time zone {need.time_zone}", f"没有时区 {need.time_zone}")
+        yield "time_zone", message, suggest_value(need.time_zone, sorted(available_timezones()))
     if need.database and need.sql_files and not application.is_managed:
         message = Text("sql_files are read on the hosts of a managed application", "sql_files 须从托管应用的主机读取")
         fix = Text("add a `program`, or use `govcloud app load`", "请添加 `program`，或使用 `govcloud app load`")

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from topology.derived.applications import ResolvedNeed, list_applications
+from topology.derived.database_packages import list_database_packages
 from topology.model import Cloud
-from topology.model.extensions import list_extension_packages
 
 WAVE_MAX_LAG_S = 300
 
@@ -83,9 +83,9 @@ def list_hosted_databases(cloud: Cloud, service: str) -> list[ResolvedNeed]:
 
 
 def list_service_packages(cloud: Cloud, service: str) -> list[str]:
-    """Return the Debian packages of the extensions that a database service's databases declare."""
-    extensions = (name for need in list_hosted_databases(cloud, service) for name in need.spec.extensions)
-    return list_extension_packages(extensions, cloud.get_platform(service).postgresql)
+    """Return the Debian packages of the extensions and collations that a database service's databases declare."""
+    needs = [need.spec for need in list_hosted_databases(cloud, service)]
+    return list_database_packages(needs, cloud.get_platform(service).postgresql)
 
 
 def _resolve_wave_ends(

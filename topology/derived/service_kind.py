@@ -74,7 +74,8 @@ class ServiceKindSpec:
     `shape` returns the failure model. Without one, a service survives while any server is left, and `down` is the
     reason given for its outage. Drills measure the kinds with `drilled`. `checks` find errors that prevent deployment;
     `reviews` find risky design choices. `find_refused_changes` finds what a deployed service cannot change to.
-    `find_lab_only` finds what a service may use only in a lab.
+    `find_lab_only` finds what a service may use only in a lab. `choose_time_zone` is for a kind whose databases share
+    one time zone: it returns the service's, given the one that the service was deployed with, if any.
 
     `is_database` means that the kind has one primary with replicas, and holds the databases of applications.
     `elects_in_group` means that its servers elect the primary among themselves, without etcd.
@@ -109,6 +110,7 @@ class ServiceKindSpec:
     checks: tuple[TopologyCheck, ...] = ()
     reviews: tuple[ReviewRule, ...] = ()
     find_refused_changes: Callable[[str, Service, Service], Iterable[Problem]] = lambda _name, _old, _new: ()
+    choose_time_zone: Callable[[Cloud, str, str | None], str] | None = None
     keys: tuple[str, ...] = ()
     find_lab_only: Callable[[Cloud, str], Iterable[Problem]] = lambda _cloud, _service: ()
     downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import PurePosixPath
 from typing import Any
@@ -20,6 +21,7 @@ from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import EtcdModel, ServerSlot
 from topology.failure_model.hosts import HostGroup, get_placement, group_hosts
+from topology.language.time_zones import find_time_zone
 from topology.model import Cloud, Service, SiteRole, Tier
 from topology.model.applications import Artifact
 from topology.model.mysql import MysqlSettings
@@ -38,6 +40,20 @@ SYSTEM_DATABASES = frozenset({"mysql", "sys", "information_schema", "performance
 
 def get_settings(cloud: Cloud, name: str) -> MysqlSettings:
     return cloud.services[name].mysql or MysqlSettings()
+
+
+def _find_fixed_offset(name: str) -> str | None:
+    """Return a time zone's UTC offset, such as `+08:00`, or None if the zone is unknown or has daylight saving time."""
+    zone, year = find_time_zone(name), datetime.now(UTC).year
+    if zone is None:
+        return None
+    offset, *others = {datetime(year, month, 1, tzinfo=zone).isoformat()[-6:] for month in range(1, 13)}
+    return None if others else offset
+
+
+def choose_time_zone(cloud: Cloud, name: str, deployed: str | None) -> str:
+    """A server cannot start with a named zone, because the names are stored in its own tables."""
+    return get_settings(cloud, name).time_zone or deployed or _find_fixed_offset(cloud.time_zone or "") or "+00:00"
 
 
 def name_account(database: str) -> str:
@@ -105,6 +121,21 @@ def _find_missing_build(cloud: Cloud) -> Iterator[Problem]:
             yield Problem(("services", name), message, fix)
 
 
+def _find_missing_time_zone(cloud: Cloud) -> Iterator[Problem]:
+    zone = cloud.time_zone or ""
+    for name in cloud.of_kind(NAME) if find_time_zone(zone) and not _find_fixed_offset(zone) else ():
+        if not get_settings(cloud, name).time_zone:
+            message = Text(
+                f"MySQL needs a fixed offset, so it cannot inherit {zone}, which has daylight saving time",
+                f"MySQL 需要固定的时区偏移，无法继承有夏令时的 {zone}",
+            )
+            fix = Text(
+                'write mysql: {time_zone: "+00:00"}, or another offset',
+                '请写 mysql: {time_zone: "+00:00"} 或其他偏移',
+            )
+            yield Problem(("services", name), message, fix)
+
+
 def _find_unmaintained_build(cloud: Cloud, name: str) -> Iterator[Problem]:
     if not get_settings(cloud, name).archive:
         message = Text("the default build of MySQL gets no security fixes", "MySQL 的默认构建没有安全更新")
@@ -139,6 +170,13 @@ def _find_unsupported_uses(cloud: Cloud) -> Iterator[Problem]:
             path = (*application.path, "needs", need.key)
             if need.spec.extensions:
                 yield Problem((*path, "extensions"), Text("MySQL has no extensions", "MySQL 没有扩展"), fix)
+            if need.spec.collation:
+                message = Text("MySQL's tables declare their own collation", "MySQL 的排序规则由各表自行声明")
+                yield Problem((*path, "collation"), message, Text("remove collation", "请删除 collation"))
+            if need.spec.time_zone:
+                message = Text("a MySQL service's databases share a time zone", "同一 MySQL 服务的数据库共用一个时区")
+                key = f"services.{need.service}.mysql.time_zone"
+                yield Problem((*path, "time_zone"), message, Text(f"set {key} instead", f"请改为设置 {key}"))
             if need.storage_name in SYSTEM_DATABASES:
                 message = Text(
                     f"MySQL reserves the name {need.storage_name}", f"{need.storage_name} 是 MySQL 的保留名称"
@@ -223,6 +261,7 @@ KIND = ServiceKindSpec(
     is_database=True,
     elects_in_group=True,
     find_refused_changes=_find_refused_changes,
+    choose_time_zone=choose_time_zone,
     database_port=PORT,
     internal_ports=(GROUP_PORT, STATUS_PORT, CHECK_PORT),
     backs_up_over_s3=True,
@@ -254,13 +293,24 @@ KIND = ServiceKindSpec(
             ValidationRule(
                 "T376",
                 Text(
-                    "A MySQL database has no data flows, waves, extensions or reserved name; "
+                    "A MySQL database has no data flows, waves, extensions, collation, time zone or reserved name; "
                     "no other database has generated keys.",
-                    "MySQL 数据库不支持数据流、迁移批次与扩展，也不得使用保留名称；其他数据库不会自动生成主键。",
+                    "MySQL 数据库不支持数据流、迁移批次、扩展、单独的排序规则与时区，也不得使用保留名称；"
+                    "其他数据库不会自动生成主键。",
                 ),
             ),
             _find_unsupported_uses,
             needs_all=True,
+        ),
+        TopologyCheck(
+            ValidationRule(
+                "T379",
+                Text(
+                    "A mysql service declares its time zone if the cloud's has daylight saving time.",
+                    "云的时区有夏令时时，mysql 服务须自行声明时区。",
+                ),
+            ),
+            _find_missing_time_zone,
         ),
     ),
     reviews=(

@@ -146,6 +146,17 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The PostgreSQL extensions to create in `database`. Their packages are installed too.",
             "要在 `database` 中创建的 PostgreSQL 扩展；其软件包一并安装。",
         ),
+        "collation": Text(
+            "The sort order of a PostgreSQL `database`: a UTF-8 locale such as `zh_CN.UTF-8`, or an ICU locale such as "
+            "`icu:zh-CN`; default: `C.UTF-8`. It can change only while the database is empty.",
+            "PostgreSQL `database` 的排序规则：UTF-8 区域设置（如 `zh_CN.UTF-8`）或 ICU 区域设置（如 `icu:zh-CN`），"
+            "默认为 `C.UTF-8`；仅在数据库为空时可以更改。",
+        ),
+        "time_zone": Text(
+            "The time zone of a PostgreSQL `database`. If it is omitted, a new database gets the cloud's, and a "
+            "deployed one keeps its own.",
+            "PostgreSQL `database` 的时区；省略时，新建数据库使用云的时区，已部署的数据库保持不变。",
+        ),
         "sql_files": Text(
             "SQL files on the hosts of a managed application. Each runs once in `database`, in this order, before "
             "the `migrate` hook.",

@@ -88,8 +88,9 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "cloud": Text("The name of the cloud; stacks and files are named after it.", "云的名称；堆栈与文件以此命名。"),
         "title": _TITLE,
         "time_zone": Text(
-            "The time zone of drill schedules (default: the controller's) and nightly backups (default: UTC).",
-            "演练时间与夜间备份所用的时区；省略时分别为控制机的时区和 UTC。",
+            "The time zone of drill schedules (default: the controller's), and of nightly backups and new databases "
+            "(default: UTC).",
+            "演练时间（默认为控制机的时区）以及夜间备份与新建数据库（默认为 UTC）所用的时区。",
         ),
         "sites": Text("The data centres.", "数据中心。"),
         "links": Text("The WAN links between the sites.", "中心之间的线路。"),

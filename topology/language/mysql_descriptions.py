@@ -15,7 +15,11 @@ MYSQL_KEY_DESCRIPTIONS = {
             "设为 1 则表名不区分大小写；首次部署后不可更改。",
         ),
         "sql_mode": Text("The SQL modes; MySQL's default if omitted.", "SQL 模式；省略时使用 MySQL 的默认值。"),
-        "time_zone": Text("The sessions' time zone, such as '+08:00'.", "会话的时区，如 '+08:00'。"),
+        "time_zone": Text(
+            "The sessions' time zone, such as '+08:00'. If it is omitted, a new service gets the cloud's, and a "
+            "deployed one keeps its own.",
+            "会话的时区，如 '+08:00'；省略时，新建服务使用云的时区，已部署的服务保持不变。",
+        ),
         "archive": Text("The vendor's archive. It is required outside a lab.", "厂商的压缩包。实验环境之外必须指定。"),
     },
     "ServerArchive": {

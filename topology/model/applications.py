@@ -9,7 +9,19 @@ from pydantic import Field, JsonValue, StringConstraints
 
 from topology.model.extensions import Extension
 from topology.model.rehearsals import DrillConsent
-from topology.model.values import CommandLine, Count, Duration, Login, Name, Port, Positive, Schedule, Strict, Titles
+from topology.model.values import (
+    CommandLine,
+    Count,
+    Duration,
+    Login,
+    Name,
+    Port,
+    Positive,
+    Schedule,
+    Strict,
+    TimeZone,
+    Titles,
+)
 
 MAX_NEEDS = 32
 HTTP_METHODS = ("get", "post", "put", "patch", "delete")
@@ -33,6 +45,13 @@ DownloadUrl = Annotated[str, StringConstraints(pattern=r"^https?://[!-~]{1,500}$
 Checksum = Annotated[str, StringConstraints(pattern=r"^[0-9a-f]{64}$")]
 FormValue = Annotated[str, StringConstraints(pattern=r"^[^\u0000-\u001f\u007f]{0,1000}$")]
 MediaType = Annotated[str, StringConstraints(pattern=r"^[a-z]{1,30}/[A-Za-z0-9.+-]{1,100}$")]
+Collation = Annotated[
+    str,
+    StringConstraints(
+        pattern=r"^(C|(C|[a-z]{2,3}_[A-Z]{2})\.(UTF-8|utf8)|icu:[a-z]{2,3}([_-][A-Za-z0-9]{1,8}){0,12})$"
+    ),
+    Field(examples=["zh_CN.UTF-8", "icu:zh-CN"]),
+]
 KeyspaceEvents = Annotated[str, StringConstraints(pattern=r"^[KE]{1,2}[Ag$lshzxetmn]{1,12}$")]
 ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
 
@@ -57,6 +76,8 @@ class Need(Strict):
     history_gb: Annotated[int, Field(ge=0, le=10_000_000, strict=True)] | None = None
     memory_mb: Annotated[int, Field(ge=16, le=1_000_000, strict=True)] = 256
     extensions: Annotated[tuple[Extension, ...], Field(max_length=20)] = ()
+    collation: Collation | None = None
+    time_zone: TimeZone | None = None
     name: StorageName | None = None
     sql_files: Annotated[tuple[AbsolutePath, ...], Field(max_length=100)] = ()
     generated_keys: Annotated[bool, Field(strict=True)] = True

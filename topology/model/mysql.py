@@ -14,6 +14,7 @@ SqlMode = Literal[
     "NO_ENGINE_SUBSTITUTION", "NO_UNSIGNED_SUBTRACTION", "NO_ZERO_DATE", "NO_ZERO_IN_DATE", "ONLY_FULL_GROUP_BY",
     "PIPES_AS_CONCAT", "STRICT_ALL_TABLES", "STRICT_TRANS_TABLES",
 ]  # fmt: skip
+UtcOffset = Annotated[str, StringConstraints(pattern=r"^(\+|-)(0[0-9]|1[0-3]):[0-5][0-9]$")]
 
 
 class ServerArchive(Strict):
@@ -29,5 +30,5 @@ class MysqlSettings(Strict):
 
     lower_case_table_names: Annotated[int, Field(ge=0, le=1, strict=True)] = 0
     sql_mode: tuple[SqlMode, ...] | None = None
-    time_zone: Annotated[str, StringConstraints(pattern=r"^(\+|-)(0[0-9]|1[0-3]):[0-5][0-9]$")] = "+00:00"
+    time_zone: UtcOffset | None = None
     archive: ServerArchive | None = None

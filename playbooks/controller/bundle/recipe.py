@@ -17,8 +17,8 @@ from playbooks.controller.bundle.artifacts import BundleArtifact, list_artifacts
 from playbooks.controller.bundle.locks import Pin, format_requirements, normalize_name, parse_pins
 from playbooks.controller.bundle.programs import ProgramPackages, list_program_packages
 from topology.derived.applications import list_applications
+from topology.derived.database_packages import list_database_packages
 from topology.model import Cloud
-from topology.model.extensions import list_extension_packages
 from topology.model.releases import RELEASES, Architecture, Suite
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[2]
@@ -99,7 +99,7 @@ def read_bundle_recipe(cloud: Cloud, folder: Path, playbooks_dir: Path = PLAYBOO
                 name: tuple(package.format_map(RELEASES[suite]._asdict()) for package in role.get("debian", ()))
                 for name, role in roles.items()
             }
-            | _list_extension_packages(cloud, suite),
+            | _list_need_packages(cloud, suite),
             locks=locks,
             base=_base_packages(cloud, folder, suite),
             programs=list_program_packages(cloud, suite),
@@ -125,10 +125,10 @@ def _role_packages(cloud: Cloud, playbooks_dir: Path) -> dict[str, dict[str, Any
     }
 
 
-def _list_extension_packages(cloud: Cloud, suite: Suite) -> dict[str, tuple[str, ...]]:
-    """Return the packages of the applications' PostgreSQL extensions, as if a role needed them."""
-    names = (name for one in list_applications(cloud) for need in one.spec.needs.values() for name in need.extensions)
-    packages = list_extension_packages(names, RELEASES[suite].postgresql)
+def _list_need_packages(cloud: Cloud, suite: Suite) -> dict[str, tuple[str, ...]]:
+    """Return the packages of the applications' PostgreSQL extensions and collations, as if a role needed them."""
+    needs = [need for one in list_applications(cloud) for need in one.spec.needs.values()]
+    packages = list_database_packages(needs, RELEASES[suite].postgresql)
     return {"extensions": tuple(packages)} if packages else {}
 
 

@@ -1,6 +1,7 @@
 """Creates the declared databases and their owner roles on this host's primary. Runs as postgres.
 
-Every step can be interrupted and is finished by the next run. Nothing is ever dropped.
+Every step can be interrupted and is finished by the next run. Only an empty database is ever dropped, to change its
+collation.
 """
 
 from __future__ import annotations
@@ -11,12 +12,19 @@ import hmac
 import json
 import secrets
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 import psycopg
 from psycopg import sql
 
+from playbooks.host.database.patroni_collations import (
+    CollationRefused,
+    build_locale,
+    drop_empty_database,
+    plan_collation_changes,
+    register_locales,
+)
 from playbooks.host.database.patroni_extensions import ensure_extensions
 from playbooks.host.database.patroni_limits import (
     ADVISORY_LOCK,
@@ -46,6 +54,12 @@ SESSION_DEFAULTS = {"idle_in_transaction_session_timeout": "10min", "client_conn
 PUBLIC_MAY_CONNECT = """
 select datname from pg_database
 where datname in ('postgres', 'template1') and has_database_privilege('public', oid, 'connect')
+"""
+SET_TIME_ZONE = sql.SQL("alter database {} set timezone = {}")
+READ_TIME_ZONES = """
+select datname, lower(option_value)
+from pg_database d join pg_db_role_setting on setdatabase = d.oid and setrole = 0, pg_options_to_table(setconfig)
+where option_name = 'TimeZone'
 """
 
 
@@ -78,21 +92,28 @@ def apply_declaration(connection: Connection, wanted: Mapping[str, Any]) -> Iter
 
     `wanted` is {databases, passwords: {role: password}, connections}. A database is {name, owner}; that of a
     department's application also has `limits`: {connections, size_mb, temp_file_mb}, of which the sizes may be None,
-    and may have `extensions`. The other owners get `connections`. The optional `parameters` names the service's own
-    PostgreSQL parameters. Raises NameTaken before it changes anything.
+    and may have `extensions`, `collation`, `time_zone`, and `initial_time_zone`, which only a new database gets. The
+    other owners get `connections`. The optional `parameters` names the service's own PostgreSQL parameters. Raises
+    NameTaken or CollationRefused before it changes a role or drops a database.
     """
     # The server finishes the statement of a killed run on its own, so wait for that session to end.
     connection.execute(f"set lock_timeout = 0; select pg_advisory_lock({ADVISORY_LOCK}); reset lock_timeout".encode())
     roles = read_roles(connection)
     limits = {database["owner"]: database["limits"] for database in wanted["databases"] if "limits" in database}
     _require_free_names(connection, list(limits), roles)
+    collations = {one["name"]: one.get("collation") for one in wanted["databases"] if "limits" in one}
+    changes = plan_collation_changes(connection, collations)
+    yield from register_locales(connection, collations)
     if limits:
         yield from _close_maintenance_databases(connection, roles)
     for name, role_limits in limits.items():
         yield from _ensure_application_role(connection, name, roles.get(name), role_limits)
     for owner, password in wanted["passwords"].items():
         yield from ensure_login_role(connection, owner, password)
-    yield from _ensure_databases(connection, {database["name"]: database["owner"] for database in wanted["databases"]})
+    for change in changes:
+        yield from drop_empty_database(connection, change)
+    yield from _ensure_databases(connection, {database["name"]: database for database in wanted["databases"]})
+    yield from _set_time_zones(connection, wanted["databases"])
     for database in wanted["databases"]:
         if names := database.get("extensions"):
             yield from ensure_extensions(connection.info.dsn, database["name"], database["owner"], names)
@@ -204,18 +225,23 @@ def ensure_login_role(connection: Connection, owner: str, password: str) -> list
     return [f"{verb} role {owner}"]
 
 
-def _ensure_databases(connection: Connection, owners: Mapping[str, str]) -> Iterator[str]:
+def _ensure_databases(connection: Connection, databases: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     """Create the missing databases. A new one accepts no connection until its access is limited to its owner."""
     query = "select datname, pg_get_userbyid(datdba), datacl is null from pg_database"
     found = {name: (owner, is_public) for name, owner, is_public in connection.execute(query).fetchall()}
-    strategy = "file_copy" if len(owners.keys() - found.keys()) > MAX_WAL_LOGGED_DATABASES else "wal_log"
-    for name, owner in owners.items():
+    closed = connection.execute("select datname from pg_database where datacl is null and not datallowconn")
+    unfinished = {name for (name,) in closed.fetchall()}
+    strategy = "file_copy" if len(databases.keys() - found.keys()) > MAX_WAL_LOGGED_DATABASES else "wal_log"
+    for name, database in databases.items():
+        owner, zone = database["owner"], database.get("time_zone") or database.get("initial_time_zone")
         database_id, owner_id = sql.Identifier(name), sql.Identifier(owner)
         present_owner, is_public = found.get(name, (owner, True))
         if name not in found:
-            # Nobody can change or use template0, so copying its files is safe during a base backup, too.
-            create = sql.SQL("create database {} owner {} template template0 strategy {} allow_connections false")
-            connection.execute(create.format(database_id, owner_id, strategy))
+            # No client can change or use template0, so copying its files is safe during a base backup, too.
+            create = sql.SQL("create database {} owner {} template template0 {} strategy {} allow_connections false")
+            connection.execute(create.format(database_id, owner_id, build_locale(database.get("collation")), strategy))
+        if zone and (name not in found or name in unfinished):
+            connection.execute(SET_TIME_ZONE.format(database_id, zone))
         if is_public:
             finish = sql.SQL("revoke all on database {0} from public; alter database {0} allow_connections true")
             connection.execute(finish.format(database_id))
@@ -225,10 +251,21 @@ def _ensure_databases(connection: Connection, owners: Mapping[str, str]) -> Iter
             yield f"alter database {name} owner {owner}"
 
 
+def _set_time_zones(connection: Connection, databases: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+    """Apply the declared time zones. Open sessions are ended, because a pooled one would keep the old zone for long."""
+    present = dict(connection.execute(READ_TIME_ZONES).fetchall())
+    for database in databases:
+        name, zone = database["name"], database.get("time_zone")
+        if zone and present.get(name) != zone.lower():
+            connection.execute(SET_TIME_ZONE.format(sql.Identifier(name), zone))
+            end_sessions(connection, database["owner"])
+            yield f"set the time zone of database {name} to {zone}"
+
+
 if __name__ == "__main__":
     try:
         with psycopg.connect(CONNINFO, autocommit=True, options=OPTIONS) as primary:
             for made in apply_declaration(primary, json.load(sys.stdin)):
                 print(made, flush=True)
-    except (NameTaken, psycopg.Error) as refusal:
+    except (NameTaken, CollationRefused, psycopg.Error) as refusal:
         sys.exit(" ".join(str(refusal).split()))

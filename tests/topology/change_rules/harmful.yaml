@@ -149,6 +149,10 @@
 - {finding: T730 templates.web.flavor.vcpus, edit: {templates.web.flavor.vcpus: 1}}
 - {finding: T730 services.db.connections, edit: {services.db.connections: 100}}
 - {finding: T723 departments.land.applications.permits.needs.uploads.history_gb, edit: {departments.land.applications.permits.needs.uploads.history_gb: 0}}
+- finding: T705 departments.land.applications.permits.needs.db.collation
+  edit: {departments.land.applications.permits.needs.db.collation: zh_CN.UTF-8}
+- finding: T705 departments.land.applications.permits.needs.db.time_zone
+  edit: {departments.land.applications.permits.needs.db.time_zone: Asia/Urumqi}
 - finding: T723 departments.land.applications.permits.needs.db.extensions
   edit: {departments.land.applications.permits.needs.db.extensions: [citext]}
 - {finding: T730 departments.land.applications.permits.needs.db.size_gb, edit: {departments.land.applications.permits.needs.db.size_gb: 5}}

@@ -11,4 +11,5 @@ argument_specs:
       mysql_options: {type: dict, required: true, description: The server options that the topology decides.}
       mysql_backup: {type: dict, required: true, description: "The object store's servers, account and bucket, and the days to keep; empty without a store."}
       database_passwords: {type: dict, required: true, description: "The passwords of each database service, by account."}
+      database_time_zones: {type: dict, description: "The time zone that each service was deployed with, which overrides that in mysql_options."}
       backup_passphrase: {type: str, description: The key that encrypts the backups; required unless mysql_backup is empty.}

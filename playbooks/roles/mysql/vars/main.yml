@@ -3,6 +3,9 @@ mysql_command: /usr/local/sbin/govcloud-mysql
 mysql_backup_secrets:
   passphrase: "{{ backup_passphrase }}"
   secret_key: "{{ object_store_passwords[mysql_backup.store][mysql_backup.account] if mysql_backup else '' }}"
+# mysql_options has the time zone that a new service would get.
+mysql_deployed_options:
+  default_time_zone: "{{ database_time_zones[govcloud_service] | default(mysql_options.default_time_zone) }}"
 mysql_settings:
   name: "{{ inventory_hostname }}"
   is_dr: "{{ govcloud_site_role == 'dr' }}"
