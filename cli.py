@@ -269,6 +269,7 @@ def restore(
     from datetime import UTC, datetime
 
     from commands import restore as c
+    from dr_drills.evidence.approvals.operator_identity import require_named_operator
     from operations.restore.request import RestoreRequest
     from operations.restore.service import open_application, open_service
     from operations.restore.target_time import parse_target_time
@@ -278,6 +279,8 @@ def restore(
     restore_flags |= {"--rebuild": rebuild, "--beside": beside, "--output": bool(to)}
     restore_flags |= {"--application": application, "--path": file, "--service": service or None}
     c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule})
+    if put_back:  # only the comparison, which can take hours, would show whether an approval is needed
+        require_named_operator()
     target_time = parse_target_time(at, datetime.now(UTC)) if at else None
     open_target = open_application if application else open_service
     with open_target(path, application or service, repository, console.note) as database_service:

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from commands.plan_text import MAY_LOSE, WILL_DO, build_section, describe_steps, read_stated_loss
+from commands.plan_text import describe_plan
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.home import get_state_directory
@@ -17,36 +17,28 @@ from topology.load import cloud_of, read
 if TYPE_CHECKING:
     from dr_drills.evidence.approvals.plan_file import PlanFile
 
-NOT_SHOWN = Text(
-    "the plan and its possible loss cannot be shown, because no plan file with this digest is here: you are signing "
-    "the digest alone. For a plan of `recover`, give its plan file as --plan.",
-    "此处没有与该摘要对应的方案文件，无法显示方案及其可能丢失的数据：您签署的只是摘要。"
-    "若是 `recover` 的方案，请用 --plan 指定其方案文件。",
-)
-
 
 def write_approval(console: Console, path: Path, plan: str, who: str, key: Path, to: Path | None) -> int:
     """Sign, as the second person, the plan that `plan` names by its file or its digest; write the approval file."""
     from dr_drills.drills.run_approvals import approve_plan
-    from dr_drills.evidence.approvals.plan_file import NEW_FILE_HINT, PLAN_SUFFIX, PLANS_FOLDER, find_plan_file
-    from dr_drills.evidence.approvals.statement import DIGEST_PATTERN
+    from dr_drills.evidence.approvals.plan_file import NEW_FILE_HINT, PLANS_FOLDER, find_plan_file
 
     console.limit_width()
     reading = read(path)
     cloud = cloud_of(reading).name
-    if found := find_plan_file(plan, get_state_directory(cloud, os.environ).folder / PLANS_FOLDER):
-        _require_same_topology(found, path, reading.digest)
-        _show_plan(console, found, cloud)
-        _confirm_signing(console)
-    elif plan.endswith(PLAN_SUFFIX):
-        what = Text("the plan file is neither there nor in the current directory", "该路径和当前目录中都没有此方案文件")
+    found = find_plan_file(plan, get_state_directory(cloud, os.environ).folder / PLANS_FOLDER)
+    if found is None:
+        what = Text(
+            "the plan cannot be shown, so it was not signed: its file is neither there nor in the current directory",
+            "无法显示方案，因此未签署：该位置和当前目录中都没有其方案文件",
+        )
         raise InputInvalid(what, code="plan-file-missing", where=plan, fix=NEW_FILE_HINT)
-    elif DIGEST_PATTERN.fullmatch(plan):
-        console.note(NOT_SHOWN)
-    file, made = approve_plan(path, found.digest if found else plan, who, key, to, console.note)
-    shown = str(found.path) if found else None
+    _require_same_topology(found, path, reading.digest)
+    _show_plan(console, found, cloud)
+    _confirm_signing(console)
+    file, made = approve_plan(path, found.digest, who, key, to, console.note)
     console.print_document(
-        {"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement, "plan_file": shown}
+        {"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement, "plan_file": str(found.path)}
     )
     console.max_width = None  # Scripts read the file's name from this line.
     console.say(Text(f"approval: {file}", f"批准文件：{file}"))
@@ -54,7 +46,8 @@ def write_approval(console: Console, path: Path, plan: str, who: str, key: Path,
 
 
 def _require_same_topology(plan: PlanFile, path: Path, digest: str) -> None:
-    if plan.content.get("topology_sha256") != digest:
+    """A break-glass plan names only its run. The approval itself still names the topology."""
+    if "break-glass" not in plan.content and plan.content.get("topology_sha256") != digest:
         raise GateRefused(
             Text(
                 "the plan was made for another topology, or another version of it",
@@ -63,7 +56,7 @@ def _require_same_topology(plan: PlanFile, path: Path, digest: str) -> None:
             code="plan-file-mismatch",
             where=str(path),
             fix=Text(
-                "ask the operator for the topology that `recover` used", "请向操作员索取 `recover` 所用的拓扑文件"
+                "ask the operator for the topology that the plan was made for", "请向操作员索取制定该方案所用的拓扑文件"
             ),
         )
 
@@ -72,8 +65,7 @@ def _show_plan(console: Console, plan: PlanFile, cloud: str) -> None:
     from dr_drills.evidence.approvals.plan_file import build_malformed_error
 
     try:
-        lines = build_section(WILL_DO, describe_steps(plan.content))
-        lines += build_section(MAY_LOSE, read_stated_loss(plan.content))
+        lines = describe_plan(plan.content)
     except (KeyError, IndexError, TypeError) as error:
         raise build_malformed_error(plan.path) from error
     for line in (Text(f"cloud {cloud}, plan {plan.digest}", f"云 {cloud}，计划 {plan.digest}"), *lines):

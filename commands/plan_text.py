@@ -12,6 +12,14 @@ from govcloud.text import Text
 
 WRONG, WILL_DO = Text("What is wrong", "故障情况"), Text("What will be done", "将要执行的操作")
 MAY_LOSE, TO_TYPE = Text("What may be lost", "可能丢失的数据"), Text("What to type", "需要输入的命令")
+DRILL_LOSS = Text(
+    "the steps that need approval can lose acknowledged writes that have not reached the new primary",
+    "须批准的步骤可能丢失已确认、但尚未到达新主库的写入",
+)
+BREAK_GLASS_LOSS = Text(
+    "the journal may lack the latest steps; unless the lost sites are fenced, two primaries can accept writes",
+    "日志可能缺少最近的步骤；若失联的中心未被隔离，可能出现两个接受写入的主库",
+)
 
 
 def build_section(title: Text, lines: Iterable[Text]) -> list[Text]:
@@ -41,8 +49,26 @@ def describe_steps(content: Mapping[str, Any]) -> Iterator[Text]:
         yield Text(f"{number}. {name}{mark.en}: {why['en']}", f"{number}. {name}{mark.zh}：{why['zh']}")
 
 
+def describe_plan(content: Mapping[str, Any]) -> list[Text]:
+    """Return what the plan in a plan file does and may lose. Raises LookupError or TypeError if it is malformed."""
+    if "break-glass" in content:
+        run = content["break-glass"]
+        actions = [Text(f"resume the run {run} without an etcd quorum", f"在 etcd 失去多数派时继续执行 {run}")]
+        losses = [BREAK_GLASS_LOSS]
+    elif "script" in content:
+        actions = list(describe_steps(content))
+        losses = read_stated_loss(content) if "stated_loss" in content else [DRILL_LOSS]
+    else:
+        actions, losses = _read_lines(content["actions"]), _read_lines(content["losses"])
+    return build_section(WILL_DO, actions) + build_section(MAY_LOSE, losses)
+
+
 def read_stated_loss(content: Mapping[str, Any]) -> list[Text]:
-    return [Text(str(line["en"]), str(line["zh"])) for line in content["stated_loss"]["lines"]]
+    return _read_lines(content["stated_loss"]["lines"])
+
+
+def _read_lines(lines: Iterable[Mapping[str, Any]]) -> list[Text]:
+    return [Text(str(line["en"]), str(line["zh"])) for line in lines]
 
 
 def describe_signing(

@@ -268,8 +268,10 @@ class Maintenance:
         """
         from health.preflight.preflight import require_deployable
         from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
+        from stacks.rollout.deployed_topology import require_correct_approvers
 
         require_achievable_rpo(workspace.cloud)
+        require_correct_approvers(workspace, self.terminal.note)
         forget_destroyed_data(workspace.home)
         data = plan_data_changes(workspace.cloud, workspace.home, retire_data)
         data.require_allowed()

@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from datetime import date
 from pathlib import Path
 
-from govcloud.errors import AnswerNo, OutcomeUnknown, TopologyInvalid
+from govcloud.allowed_signers import LINE_FORM, find_bad_lines, locate_approvers_file
+from govcloud.errors import AnswerNo, OutcomeUnknown, OutsideFailed, TopologyInvalid
 from govcloud.text import Text
 from topology.addressing.ledger import load_address_plan
 from topology.assess.protection_summary import summarize_protection
@@ -15,8 +16,9 @@ from topology.changes.rules import CHANGE_RULE_IDS, NOT_COMPARED_IDS
 from topology.derived.protection import Protection, label_applications
 from topology.diagnostics.findings import Finding, Place, Severity
 from topology.diagnostics.secrets import hide_secrets
+from topology.language.read_once import read_optional_file
 from topology.language.source import find_symlinked_folders, printable_path
-from topology.language.text_rules import SYMLINKED_FOLDER
+from topology.language.text_rules import BAD_APPROVER, SYMLINKED_FOLDER
 from topology.load import read
 from topology.review.acceptance import Acceptance, apply_acceptances
 from topology.review.run import ReviewResult, SkippedCheck, review_topology
@@ -74,7 +76,12 @@ def validate(paths: Iterable[Path], *, strict: bool = False, today: date | None 
     protection = list[tuple[str, Protection]]()
     for path in dict.fromkeys(paths):
         reviewed, acceptances = _validate_one(path, today or date.today())  # noqa: DTZ011 - the user's local date is intended
-        topologies.append((printable_path(path), (*_find_symlinked_folders(path), *reviewed.findings)))
+        findings = [*_find_symlinked_folders(path), *reviewed.findings]
+        try:
+            findings += _find_bad_approvers(path)
+        except OutsideFailed as error:
+            unseen[Text(f"the approvers file ({error.what.en})", f"批准人文件（{error.what.zh}）")] = None
+        topologies.append((printable_path(path), tuple(findings)))
         accepted += acceptances
         unseen |= dict.fromkeys(one.what for one in reviewed.unseen)
         remarks += (*reviewed.remarks, *_describe_protection(path, reviewed.protection))
@@ -108,6 +115,12 @@ def _validate_one(path: Path, today: date) -> tuple[ReviewResult, tuple[Acceptan
     )
     in_order = tuple(sorted(findings, key=lambda finding: (finding.place, finding.id, finding.path)))
     return replace(reviewed, findings=in_order), accepted
+
+
+def _find_bad_approvers(path: Path) -> Iterator[Finding]:
+    file = locate_approvers_file(path)
+    for number, why in find_bad_lines(read_optional_file(file) or b""):
+        yield BAD_APPROVER.make_finding(Place(printable_path(file), number, 1), (), why, LINE_FORM)
 
 
 def _find_symlinked_folders(path: Path) -> Iterator[Finding]:

@@ -50,6 +50,7 @@ def show_scenario(console: Console, name: str) -> int:
 def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptions) -> int:
     """Show a drill's steps and predicted times without changing anything."""
     from dr_drills.drills.planning import plan_drill
+    from dr_drills.drills.run_approvals import save_plan_for_approver
 
     planned = plan_drill(path, name, options, find_lab, console.note)
     obstacle, warnings = _check_production_plan(planned, options)
@@ -75,6 +76,9 @@ def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptio
     for error in warnings:
         en, zh = error.say("en"), error.say("zh")
         console.note(Text(f"`drill run` would be refused: {en}", f"`drill run` 将被拒绝：{zh}"))
+    if planned.needs_second_person:
+        sign = save_plan_for_approver(planned)
+        console.note(Text(f"a second person reads and signs it with: {sign.en}", f"由第二人阅读并签署：{sign.zh}"))
     console.say(Text(f"plan {planned.digest}", f"计划 {planned.digest}"))
     return code
 

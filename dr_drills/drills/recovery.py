@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from functools import partial
 
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
@@ -235,7 +236,7 @@ def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], 
 
 
 def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:
-    """Return the listed approvers other than the operator.
+    """Return the approvers, other than the operator, whose signature would be accepted now.
 
     Returns none if the approvers list is unusable; that error is reported later, when the recovery is executed.
     """
@@ -243,6 +244,5 @@ def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:
         listed = load_approvers(connection.path, connection.cloud, connection.state_directory.folder, "")
     except GateRefused:
         return ()
-    return tuple(
-        dict.fromkeys(n for entry in listed.entries for n in entry.names if strip_party(n) not in get_operator_names())
-    )
+    signers = listed.list_signers(datetime.now(UTC))
+    return tuple(dict.fromkeys(name for name, _ in signers if strip_party(name) not in get_operator_names()))

@@ -32,6 +32,7 @@ from dr_drills.evidence.approvals.operator_identity import (
     read_operator_fingerprints,
     require_named_operator,
 )
+from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER, format_approve_command, save_plan_file
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from dr_drills.evidence.journal.break_glass import resume_without_quorum
 from dr_drills.evidence.journal.event import EventKind
@@ -85,6 +86,13 @@ def approve_plan(
     return file, made
 
 
+def save_plan_for_approver(planned: PlannedDrill) -> Text:
+    """Write a plan's file, and return the command that shows and signs it."""
+    connection = planned.connection
+    file = save_plan_file(connection.state_directory.folder / PLANS_FOLDER, planned.content, is_confirmed=False)
+    return format_approve_command(connection.path, file)
+
+
 def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow_data_loss: bool) -> RunApprovals:
     """Return the approvals for a new run. Raises GateRefused if a required approval is missing or does not match.
 
@@ -97,15 +105,15 @@ def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow
     found = _load_approval(connection, approval, _build_expected_approval(connection, planned.digest, used))
     approvals = RunApprovals(get_operator_name(), found, allow_data_loss)
     if can_lose_data and not approvals.allows_data_loss_steps:
-        sign = f"govcloud approve {connection.path} --plan {planned.digest}"
+        sign = save_plan_for_approver(planned)
         missing = f"--approval FILE --allow-data-loss --plan {planned.digest}"
         raise GateRefused(
             Text("this plan can lose data, so a second person must sign it", "该计划可能丢失数据：需第二人签名"),
             code="approval-required",
             where=planned.digest,
             fix=Text(
-                f"{sign} --as NAME --key FILE, then add {missing}",
-                f"{sign} --as 姓名 --key 密钥，再加上 {missing}",
+                f"{sign.en}, then add {missing}",
+                f"{sign.zh}，再加上 {missing}",
             ),
         )
     return approvals

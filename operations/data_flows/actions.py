@@ -17,6 +17,7 @@ from govcloud.text import Text
 from health.probes.data_flows import explain_problem
 from inventories.loading import open_inventory, use_inventory_routes
 from operations.restore.approval import require_second_person
+from operations.restore.plan_file import record_plan
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
 from operations.restore.service import NoteCallback, RestoreService
 from topology.load import read
@@ -67,7 +68,7 @@ def perform_action(service: RestoreService, flow: str, action: str, *options: st
 
 
 def plan_actions(report: RestoreReport, action: str, flows: list[str], *, second_person: bool) -> str:
-    """Add `action` to the report as a planned change for each data flow. Return the digest that an approver signs."""
+    """Add `action` to the report as a planned change for each data flow. Return the digest of the changes."""
     report.changes += [PlannedChange(action=action, second_person=second_person, flow=flow) for flow in flows]
     report.plan_sha256 = sha256(json.dumps([action, flows]).encode()).hexdigest()
     return report.plan_sha256
@@ -88,7 +89,8 @@ def overwrite_target(service: RestoreService, approval: Path | None) -> RestoreR
     This can delete rows, so it needs a second person's approval.
     """
     with record_restore_run(service, "resync") as report:
-        plan = plan_actions(report, "resync", [service.name], second_person=True)
-        report.record_approval(require_second_person(service, plan, approval, "", report.read_used_approvals("resync")))
+        digest = plan_actions(report, "resync", [service.name], second_person=True)
+        record_plan(service, report, digest, Text("overwrite the target of a data flow", "覆盖数据流的目标端"))
+        require_second_person(service, report, approval, "", report.read_used_approvals("resync"))
         perform_change(service, report, report.changes[0])
     return report

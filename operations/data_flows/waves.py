@@ -11,6 +11,7 @@ from govcloud.errors import GateRefused
 from govcloud.text import Text
 from operations.data_flows.actions import perform_change, plan_actions
 from operations.restore.approval import require_second_person
+from operations.restore.plan_file import record_plan
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.service import RestoreService
 from topology.derived.data_flows import list_data_flows
@@ -24,10 +25,11 @@ def run_wave(service: RestoreService, action: str, approval: Path | None) -> Res
     cloud, wave, is_cut_over = service.cloud, service.name, action == "cut-over"
     with record_restore_run(service, action) as report:
         flows = [flow.name for flow in list_data_flows(cloud) if flow.wave == wave]
-        plan = plan_actions(report, action, flows, second_person=is_cut_over)
+        digest = plan_actions(report, action, flows, second_person=is_cut_over)
         if is_cut_over:
+            record_plan(service, report, digest, Text(f"cut over the wave {wave}", f"割接迁移批次 {wave}"))
             # A cut-over loses nothing, so its approval also covers repeating it until the approval expires.
-            report.record_approval(require_second_person(service, plan, approval, "", set()))
+            require_second_person(service, report, approval, "", set())
         for change in report.changes:
             window_s = measure_open_window(cloud, wave, datetime.now(UTC)) if is_cut_over else inf
             service.note(Text(f"{change.flow}: copying and comparing", f"{change.flow}：正在复制并比对"))

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from dr_drills.evidence.approvals.approvers import Approvers
 from dr_drills.evidence.approvals.approvers_file import load_approvers
 from dr_drills.evidence.approvals.operator_identity import get_operator_names, read_operator_fingerprints
+from govcloud.allowed_signers import LINE_FORM, find_bad_lines
 from govcloud.errors import GateRefused, GovcloudError
 from govcloud.parallel import Unknown
 from govcloud.text import Text, abbreviate_names
@@ -80,6 +81,9 @@ def check_approvers(evidence: RecoveryEvidence) -> Iterator[ReadinessProblem]:
     except GateRefused as error:
         yield ReadinessProblem(Verdict.FAIL, error.where, error.what, evidence.suggest("deploy", first=error.fix))
         return
+    for number, why in find_bad_lines(approvers.text):
+        correct = evidence.suggest("deploy", first=LINE_FORM)
+        yield ReadinessProblem(Verdict.FAIL, f"{approvers.where}:{number}", why, correct)
     if len(signers := _list_signers(approvers, evidence.now)) < REQUIRED_SIGNERS:
         names = ", ".join(signers)
         message = Text(
@@ -149,10 +153,8 @@ def _list_signers(approvers: Approvers, at: datetime) -> list[str]:
     """Return one name for each person, other than the operator, whose signature would be accepted at that time."""
     people: dict[frozenset[str], str] = {}
     own_names, own_keys = get_operator_names(), read_operator_fingerprints()
-    for name, key in ((name, entry.key) for entry in approvers.entries for name in entry.names):
+    for name, key in approvers.list_signers(at):
         names, keys = approvers.find_identities(key, name)
         if not (names & own_names or keys & own_keys):
-            with suppress(GateRefused):
-                approvers.require_valid_key(name, key, at)
-                people.setdefault(keys, name)
+            people.setdefault(keys, name)
     return list(people.values())

@@ -15,7 +15,7 @@ from govcloud.errors import AnswerNo, GovcloudError, InputInvalid
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.status.unfinished_restores import RestoreMarker
-from operations.restore.approval import approve_changes
+from operations.restore.approval import announce_plan, approve_changes
 from operations.restore.engines import CACHE_FLUSHERS, RESTORE_ENGINES
 from operations.restore.files import (
     ApplicationData,
@@ -26,6 +26,7 @@ from operations.restore.files import (
 )
 from operations.restore.lock import hold_restore_lock
 from operations.restore.plan import BaseBackup
+from operations.restore.plan_file import record_plan
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService, build_choice_error
@@ -113,11 +114,14 @@ def restore_application(
             ]
             if report.changes:
                 parts = [[one.account.name, one.options] for one in files] + [one.digest for one in databases]
-                report.plan_sha256 = sha256(json.dumps(["restore", service.name, parts]).encode()).hexdigest()
+                purpose = Text(f"restore the application {service.name}", f"恢复应用 {service.name}")
+                record_plan(service, report, sha256(json.dumps(parts).encode()).hexdigest(), purpose, request.at)
         finally:
             show(report)
         if request.beside:
             _copy_beside(tool, files, request, report)
+        elif not request.put_back:
+            announce_plan(service, report)
         marker = RestoreMarker(service.home, service.name, request.path)
         if request.put_back and report.changes:
             approve_changes(service, request, report)

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from dr_drills.evidence.approvals.approval import (
     ApprovalRequirement,
-    VerifiedApproval,
     find_approval,
     require_valid_approval,
     verify_approval,
@@ -20,6 +19,7 @@ from dr_drills.evidence.approvals.operator_identity import (
 )
 from govcloud.errors import GateRefused
 from govcloud.text import Text
+from operations.restore.plan_file import format_signing
 from operations.restore.report import RestoreReport
 from operations.restore.request import RestoreRequest
 from operations.restore.service import RestoreService
@@ -28,23 +28,29 @@ from operations.restore.service import RestoreService
 def approve_changes(service: RestoreService, request: RestoreRequest, report: RestoreReport) -> None:
     """Require and record a second person's approval if a planned change replaces live data. Raises GateRefused."""
     if report.needs_second_person:
-        plan, retry_options = str(report.plan_sha256), f"--at {request.at.isoformat()} "
-        report.record_approval(
-            require_second_person(service, plan, request.approval, retry_options, report.read_used_approvals())
-        )
+        retry_options = f"--at {request.at.isoformat()} "
+        require_second_person(service, report, request.approval, retry_options, report.read_used_approvals())
+
+
+def announce_plan(service: RestoreService, report: RestoreReport) -> None:
+    """After a comparison alone, say how its changes get approved."""
+    if report.needs_second_person:
+        sign = format_signing(service, report)
+        service.note(Text(f"the approver reads and signs it with: {sign.en}", f"批准人阅读并签署：{sign.zh}"))
 
 
 def require_second_person(
-    service: RestoreService, plan: str, file: Path | None, retry_options: str, used: set[str]
-) -> VerifiedApproval:
-    """Verify and return a second person's approval of a plan. Raises GateRefused.
+    service: RestoreService, report: RestoreReport, file: Path | None, retry_options: str, used: set[str]
+) -> None:
+    """Verify and record a second person's approval of the report's plan. Raises GateRefused.
 
     `retry_options` are the options that the error message tells the user to pass when running the command again.
     """
     require_named_operator()
+    plan = str(report.plan_sha256)
     approval = find_approval(file, plan) if file else None
     if approval is None:
-        sign = f"govcloud approve {service.path} --plan {plan}"
+        sign = format_signing(service, report)
         raise GateRefused(
             Text(
                 "this changes live data, so a second person must approve the plan",
@@ -52,8 +58,8 @@ def require_second_person(
             ),
             code="restore-approval-required",
             fix=Text(
-                f"{sign} --as NAME --key FILE, then repeat with {retry_options}--approval FILE",
-                f"{sign} --as 姓名 --key 密钥，再以 {retry_options}--approval 文件 重新执行",
+                f"{sign.en}, then repeat with {retry_options}--approval FILE",
+                f"{sign.zh}，再以 {retry_options}--approval 文件 重新执行",
             ),
         )
     verified = verify_approval(
@@ -66,4 +72,4 @@ def require_second_person(
         ),
         datetime.now(UTC),
     )
-    return verified
+    report.record_approval(verified)

@@ -14,6 +14,7 @@ from health.status.unfinished_restores import RestoreMarker
 from operations.restore.approval import require_second_person
 from operations.restore.dump_files import DumpFile, decode_head, find_size_limit
 from operations.restore.engines import DUMP_LOADERS, DUMP_SIGNATURES
+from operations.restore.plan_file import record_plan
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.service import RestoreService, build_choice_error
 from topology.derived.applications import ResolvedNeed, find_application, list_applications
@@ -50,11 +51,10 @@ def load_dump(
         compared, findings = DUMP_LOADERS[service.kind].compare_dump(
             service, need.storage_name, _open_dump(service, need, source), report, stack
         )
-        report.plan_sha256 = compared.digest
+        record_plan(service, report, compared.digest, Text("load a dump file", "载入转储文件"))
         review(findings, report)
         if report.needs_second_person:
-            used = report.read_used_approvals()
-            report.record_approval(require_second_person(service, str(compared.digest), approval, "", used))
+            require_second_person(service, report, approval, "", report.read_used_approvals())
         with mark_load(application, need.key, source):
             compared.put_back()
     return report

@@ -25,6 +25,7 @@ from inventories.components import Component
 from inventories.settings.backup import list_wal_archives
 from operations.restore.approval import require_second_person
 from operations.restore.plan import BaseBackup, WalHead
+from operations.restore.plan_file import record_plan
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport, record_restore_run
 from operations.restore.scratch import choose_backup, choose_target_timeline
@@ -56,7 +57,7 @@ class RebuildSource:
 
     @property
     def digest(self) -> str:
-        """The hash of the rebuild plan, which an approver signs. It changes when the cluster archives more WAL."""
+        """The hash of the source, which an approval covers. It changes when the cluster archives more WAL."""
         named = ["rebuild", self.backup.stanza, self.backup.label, self.head.segment, self.at and self.at.isoformat()]
         return sha256(json.dumps(named).encode()).hexdigest()
 
@@ -97,11 +98,14 @@ def rebuild_cluster(
             change = PlannedChange(
                 action="rebuild-cluster", second_person=may_lose, database=service.name, details=details
             )
-            report.plan_sha256, report.changes = source.digest, [change]
+            report.changes = [change]
+            record_plan(
+                service, report, source.digest, Text("rebuild a cluster from its backups", "从备份重建集群"), at
+            )
             show(report)
             if may_lose:
                 # Allow reusing an approval after a failure. Once the cluster runs again, the plan digest changes.
-                report.record_approval(require_second_person(service, source.digest, approval, "", set()))
+                require_second_person(service, report, approval, "", set())
             confirm()
             _restore_primary(service, source, report)
         _call_on_all_hosts(others, lambda host: service.hosts.run(host, ("sh", "-c", START_SCRIPT), STOP_SECONDS))

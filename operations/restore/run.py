@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import ExitStack
 
+from govcloud.text import Text
 from health.status.unfinished_restores import RestoreMarker
-from operations.restore.approval import approve_changes
+from operations.restore.approval import announce_plan, approve_changes
 from operations.restore.engines import RESTORE_ENGINES
+from operations.restore.plan_file import record_plan
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.request import RestoreRequest
 from operations.restore.service import RestoreService
@@ -24,7 +26,8 @@ def run_restore(
         try:
             names = [request.database] if request.database else []
             compared = RESTORE_ENGINES[service.kind].compare_databases(service, names, request, report, stack)
-            report.plan_sha256 = compared.digest
+            purpose = Text(f"restore data of the service {service.name}", f"恢复服务 {service.name} 的数据")
+            record_plan(service, report, compared.digest, purpose, request.at)
         finally:
             show(report)
         marker = RestoreMarker(service.home, service.name, request.database, request.table)
@@ -36,4 +39,6 @@ def run_restore(
                 compared.put_back()
         elif request.put_back:
             marker.clear()
+        else:
+            announce_plan(service, report)
     return report

@@ -10,7 +10,8 @@ from dataclasses import asdict, dataclass, field
 from hashlib import sha256
 from pathlib import Path
 
-from govcloud.errors import InputInvalid
+from govcloud.allowed_signers import LINE_FORM, find_bad_lines, locate_approvers_file
+from govcloud.errors import GateRefused, InputInvalid
 from govcloud.files import write_atomically
 from govcloud.text import Text
 from stacks.rollout.locking import lock_cloud
@@ -105,7 +106,7 @@ def find_changed_defaults(cloud: Cloud, state_folder: Path) -> list[ChangedDefau
 def collect_topology_files(workspace: Workspace) -> tuple[dict[str, bytes], dict[str, str]]:
     """Return the content of the topology's files by name, and the reason for each file that cannot be shared."""
     source, folder = workspace.source, workspace.folder
-    approvers = source / "approvers" if source.is_dir() else source.with_suffix(".approvers")
+    approvers = locate_approvers_file(source)
     files = {os.path.relpath(file.path, folder): file.content for file in read_sources(source)}
     companions = (ledger_path(source), approvers, approvers.with_name(f"{approvers.name}.sig"))
     files |= {path.name: data for path in companions if (data := read_optional_file(path)) is not None}
@@ -163,6 +164,20 @@ def lock_and_save_topology(workspace: Workspace, note: Callable[[Text], None]) -
     """Save the deployed topology outside a build. If the backend is unavailable, a later command uploads it."""
     with lock_cloud(workspace.home, "govcloud deploy", note, needed=False):
         save_deployed_topology(workspace, note)
+
+
+def require_correct_approvers(workspace: Workspace, note: Callable[[Text], None]) -> None:
+    """Raise GateRefused for an incorrect line of the approvers file that is about to be deployed.
+
+    A file that is already deployed gets a note instead, because a repair must not wait for a newly signed list.
+    """
+    path, state_folder = locate_approvers_file(workspace.source), workspace.home.folder
+    text, deployed = read_optional_file(path) or b"", state_folder / TOPOLOGY_FOLDER / path.name
+    for number, why in find_bad_lines(text):
+        error = GateRefused(why, code="approvers-line-invalid", where=f"{path}:{number}", fix=LINE_FORM)
+        if not deployed.is_file() or deployed.read_bytes() != text:
+            raise error
+        note(Text(error.say("en"), error.say("zh")))
 
 
 def choose_approvers_file(local: Path, state_folder: Path) -> Path:

@@ -80,11 +80,10 @@ def test_printed_approve_command_shows_the_plan_on_another_machine(city, monkeyp
     assert f"{NEWEST:%Y-%m-%d %H:%M:%S}" in shown
 
 
-def test_digest_alone_is_signed_and_shows_the_plan_only_if_it_is_found(city, monkeypatch):
+def test_digest_is_signed_only_if_its_plan_can_be_shown(city, monkeypatch):
     """Scripts pass the digest."""
     way = plan(city, monkeypatch)
-    digest, shown = approve(way["plan_sha256"])
-    assert (digest, "promote-dr" in shown, "cannot be shown" in shown) == (way["plan_sha256"], False, True)
+    assert refuse(way["plan_sha256"]) == "plan-file-missing"
 
     monkeypatch.setenv("GOVCLOUD_HOME", str(Path("operator").absolute()))
     folder = Path("operator/stacks")

@@ -16,7 +16,7 @@ from topology.checks.program_sources import PROGRAM_SOURCE_RULES
 from topology.diagnostics.findings import Severity
 from topology.formats.catalogue import RULES
 from topology.language.schema import json_schema
-from topology.language.text_rules import MULTIPLE_CLOUDS, SYMLINKED_FOLDER
+from topology.language.text_rules import BAD_APPROVER, MULTIPLE_CLOUDS, SYMLINKED_FOLDER
 from topology.load import read
 from topology.review.acceptance import ACCEPTANCE_RULES
 from topology.review.run import REVIEW_RULES
@@ -66,6 +66,7 @@ def test_bad_topologies_cover_every_rule() -> None:
         for rule in (
             MULTIPLE_CLOUDS,
             SYMLINKED_FOLDER,
+            BAD_APPROVER,
             *LEDGER_RULES,
             *CHANGE_RULES,
             *PROGRAM_SOURCE_RULES,

@@ -92,6 +92,13 @@ SYMLINKED_FOLDER = ValidationRule(
     ),
     Severity.WARNING,
 )
+BAD_APPROVER = ValidationRule(
+    "T022",
+    Text(
+        "`ssh-keygen` accepts every line of the approvers file, so that its people can approve when they are needed.",
+        "批准人文件的每一行均须被 `ssh-keygen` 接受，以保证所列人员在需要时能够批准。",
+    ),
+)
 
 TEXT_RULES = (
     NOT_UTF8,
@@ -115,4 +122,5 @@ TEXT_RULES = (
     FRAGMENT,
     MULTIPLE_CLOUDS,
     SYMLINKED_FOLDER,
+    BAD_APPROVER,
 )

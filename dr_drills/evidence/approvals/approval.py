@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from dr_drills.evidence.approvals.approvers import Approvers, describe_unlisted_key
+from dr_drills.evidence.approvals.approvers import Approvers
 from dr_drills.evidence.approvals.signing import find_signing_key, is_signed_by_approver, sign_text
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.errors import GateRefused, InputInvalid
@@ -142,7 +142,8 @@ def verify_signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str
 
     Return the fingerprint of the signing key, and all names and all keys that the approvers list has for that person.
     """
-    key = find_signing_key(signed.statement, signed.signature)
+    statement = signed.statement.encode(errors="replace")
+    key = find_signing_key(statement, signed.signature)
     if key is None:
         raise GateRefused(
             Text(
@@ -152,9 +153,10 @@ def verify_signer(signed: Approval, who: str, approvers: Approvers) -> tuple[str
             code="approval-signature-invalid",
             where=who,
         )
-    approvers.require_valid_key(who, key, datetime.now(UTC))
-    if not is_signed_by_approver(signed.statement, signed.signature, who, approvers.text):
-        raise approvers.build_refusal(describe_unlisted_key(who))
+    if not is_signed_by_approver(statement, signed.signature, who, approvers.text):
+        raise approvers.build_refusal(approvers.explain_rejection(who, key, datetime.now(UTC)))
+    if why := approvers.find_broken_rule(who, key):
+        raise approvers.build_refusal(why)
     return key, *approvers.find_identities(key, who)
 
 

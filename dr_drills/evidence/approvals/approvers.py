@@ -1,34 +1,28 @@
-"""Parses the approvers list (OpenSSH allowed_signers format): who may approve, with which key, until when."""
+"""The approvers list (OpenSSH allowed_signers format): who may approve, with which key, until when."""
 
 from __future__ import annotations
 
-import re
+from base64 import b64encode
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import cached_property
 from hashlib import sha256
 from typing import Any
 
 from dr_drills.evidence.approvals.signing import compute_fingerprint
+from govcloud.allowed_signers import LINE_FORM, SignerLine, split_lines
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-
-ENTRY_PATTERN = re.compile(
-    r'\s*(?P<names>"[^"]*"|[^\s"#]\S*)\s+(?:(?P<options>(?:[^\s"]|"[^"]*")+)\s+)?'
-    r"(?P<key>(?:sk-)?(?:ssh|ecdsa)-\S+\s+[A-Za-z0-9+/]+=*)"
-)
-VALID_BEFORE_PATTERN = re.compile(r'valid-before="?(\d{8}(?:\d{4}(?:\d\d)?)?)(Z?)\b', re.IGNORECASE)
-TIME_FORMATS_BY_LENGTH = {8: "%Y%m%d", 12: "%Y%m%d%H%M", 14: "%Y%m%d%H%M%S"}
 
 
 @dataclass(frozen=True)
 class ApproverEntry:
-    """One line of the approvers list: names, key fingerprint and expiry time (None if the key never expires)."""
+    """One line of the approvers list that has a key, with its names and the key's fingerprint. It may be invalid."""
 
+    line: SignerLine
     names: tuple[str, ...]
     key: str
-    until: datetime | None
 
 
 @dataclass(frozen=True)
@@ -51,7 +45,10 @@ class Approvers:
 
     @cached_property
     def entries(self) -> tuple[ApproverEntry, ...]:
-        return tuple(_parse_entries(self.text.decode("utf-8", "replace")))
+        lines = split_lines(self.text)
+        return tuple(
+            ApproverEntry(one, one.names, key) for one in lines if (key := compute_fingerprint(one.public_key))
+        )
 
     @property
     def sha256(self) -> str:
@@ -79,38 +76,47 @@ class Approvers:
             keys |= {entry.key for entry in related}
         return frozenset(names), frozenset(keys)
 
-    def require_valid_key(self, who: str, key: str, now: datetime) -> None:
-        """Raise GateRefused if the approvers list does not allow `who` to sign with `key`, e.g. as it has expired.
+    def list_signers(self, at: datetime) -> Iterator[tuple[str, str]]:
+        """Yield each name and key whose approval would be accepted at that time."""
+        for entry in self.entries:
+            for name in entry.names:
+                if not entry.line.find_obstacle(name, at) and not self.find_broken_rule(name, entry.key):
+                    yield name, entry.key
 
-        OpenSSH makes some of the same checks later; these give clearer error messages.
-        """
-        expiries = [entry.until for entry in self.entries if entry.key == key and who in entry.names]
-        last = max((end for end in expiries if end), default=None)
-        expired_on = f"{last:%Y-%m-%d}" if last and last <= now and None not in expiries else ""
-        signed = bool(self.party)
-        checks = (
-            (signed and not expiries, describe_unlisted_key(who)),
-            (bool(expired_on), Text(f"{who}'s key expired on {expired_on}", f"{who} 的密钥已于 {expired_on} 过期")),
-            (
-                signed and None in expiries,
-                Text(f"{who} is listed without an expiry date (valid-before)", f"{who} 未注明有效期（valid-before）"),
-            ),
-            (
-                signed and who.partition("@")[2] not in self.parties,
-                Text(
-                    f"{who} does not belong to a party that supervises or uses the cloud (expected NAME@PARTY)",
-                    f"{who} 不属于监督方或使用方（姓名@单位）",
-                ),
-            ),
-        )
-        if why := next((why for wrong, why in checks if wrong), None):
-            raise self.build_refusal(why)
+    def find_broken_rule(self, who: str, key: str) -> Text | None:
+        """Return which of the further rules for a signed list keeps `who` from approving with `key`, if any."""
+        if not self.party:
+            return None
+        lines = [entry.line for entry in self.entries if entry.key == key and who in entry.names]
+        if not lines:
+            return _describe_unlisted_key(who)
+        if any(line.never_expires(who) for line in lines):
+            return Text(f"{who} is listed without an expiry date (valid-before)", f"{who} 未注明有效期（valid-before）")
+        if who.partition("@")[2] not in self.parties:
+            return Text(
+                f"{who} does not belong to a party that supervises or uses the cloud (expected NAME@PARTY)",
+                f"{who} 不属于监督方或使用方（姓名@单位）",
+            )
+        return None
+
+    def explain_rejection(self, who: str, key: str, now: datetime) -> Text:
+        """Return why ssh-keygen does not accept `key` for `who`, by the line that was meant to allow it."""
+        for line in split_lines(self.text):
+            has_key, has_name = compute_fingerprint(line.public_key) == key, who in line.names
+            is_suspect = has_key or has_name or not line.public_key
+            why = line.find_obstacle(who, now) if has_key and has_name else is_suspect and line.find_error()
+            if why:
+                return Text(
+                    f"{who} may not approve; line {line.number} of the approvers file: {why.en}",
+                    f"{who} 无权批准；批准人文件第 {line.number} 行：{why.zh}",
+                )
+        return _describe_unlisted_key(who)
 
     def build_refusal(self, why: Text) -> GateRefused:
         names = ", ".join(dict.fromkeys(name for entry in self.entries for name in entry.names)) or "-"
         fix = Text(
-            f"check the keys and expiry dates in the approvers file; it lists: {names}",
-            f"有效密钥及其期限见批准人文件：{names}",
+            f"check the keys and expiry dates in the approvers file, which lists {names}; {LINE_FORM.en}",
+            f"请核对批准人文件中的密钥及其期限（已列出：{names}）；{LINE_FORM.zh}",
         )
         return GateRefused(why, code="approver-not-authorized", where=self.where, fix=fix)
 
@@ -118,31 +124,15 @@ class Approvers:
         """Return the approvers list as JSON for the journal. A signed list is included in full for later checks."""
         facts = {"sha256": self.sha256, "party": self.party, "key": self.key}
         text = self.text.decode("utf-8", "replace")
-        return {**facts, "list": text, "signature": self.signature} if self.party else facts
+        # The signature covers the bytes, which a comment in another encoding keeps the text from giving back.
+        exact = {} if text.encode() == self.text else {"list_base64": b64encode(self.text).decode()}
+        return {**facts, "list": text, **exact, "signature": self.signature} if self.party else facts
 
 
-def describe_unlisted_key(who: str) -> Text:
+def _describe_unlisted_key(who: str) -> Text:
     return Text(f"the signing key is not listed for {who}", f"签名所用的密钥不属于 {who}")
 
 
 def strip_party(name: str) -> str:
     """Return the NAME part of NAME@PARTY."""
     return name.partition("@")[0]
-
-
-def _parse_entries(text: str) -> Iterator[ApproverEntry]:
-    for match in filter(None, map(ENTRY_PATTERN.match, text.splitlines())):
-        key, until = compute_fingerprint(match["key"]), VALID_BEFORE_PATTERN.search(match["options"] or "")
-        if key:
-            yield ApproverEntry(
-                tuple(match["names"].strip('"').split(",")), key, _parse_expiry(*until.groups()) if until else None
-            )
-
-
-def _parse_expiry(digits: str, zone: str) -> datetime:
-    """Parse a valid-before timestamp as OpenSSH does: local time unless it ends with Z."""
-    try:
-        expiry = datetime.strptime(digits, TIME_FORMATS_BY_LENGTH[len(digits)])  # noqa: DTZ007 - the next line sets the time zone
-        return expiry.replace(tzinfo=UTC) if zone else expiry.astimezone()
-    except ValueError:
-        return datetime.min.replace(tzinfo=UTC)

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from dr_drills.evidence.approvals.approvers import Approvers
 from dr_drills.evidence.approvals.signing import compute_fingerprint, find_signing_key
+from govcloud.allowed_signers import locate_approvers_file
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from stacks.rollout.deployed_topology import choose_approvers_file
 from topology.model import Cloud
 
-APPROVERS_SUFFIX = ".approvers"
 APPROVERS_FILE_NAME = "approvers"
 SIGNATURE_SUFFIX = ".sig"
 """The suffix that `ssh-keygen -Y sign` appends to the name of the signed file."""
@@ -34,9 +34,7 @@ def load_approvers(topology: Path, cloud: Cloud, home: Path, who: str) -> Approv
         return Approvers(text, str(path))
     signature = path.with_name(path.name + SIGNATURE_SUFFIX)
     signed = signature.read_text(encoding="utf-8", errors="replace") if signature.is_file() else ""
-    key = (
-        find_signing_key(text.decode("utf-8", "replace"), signed, get_signature_namespace(cloud.name)) if signed else ""
-    )
+    key = find_signing_key(text, signed, get_signature_namespace(cloud.name)) if signed else ""
     if key and key in keys:
         parties = frozenset({*cloud.duties.supervise, *cloud.duties.use})
         return Approvers(text, str(path), keys[key], key, signed, parties)
@@ -65,7 +63,7 @@ def find_approvers_file(topology: Path, home: Path) -> Path:
 
     Raises GateRefused if it is missing, or writable by group or others.
     """
-    next_to_topology = topology / APPROVERS_FILE_NAME if topology.is_dir() else topology.with_suffix(APPROVERS_SUFFIX)
+    next_to_topology = locate_approvers_file(topology)
     candidates = (choose_approvers_file(next_to_topology, home), home / APPROVERS_FILE_NAME)
     path = next((candidate for candidate in candidates if candidate.is_file()), None)
     if path is None:

@@ -33,8 +33,8 @@ def require_named_operator() -> None:
     if get_operator_names() <= {ROOT}:
         raise GateRefused(
             Text(
-                "this run needs a second person's approval, so the operator must be a named user, not root",
-                "需要第二人批准的操作必须由具名用户执行，不能只以 root 身份执行",
+                "this run can need a second person's approval, so the operator must be a named user, not root",
+                "可能需要第二人批准的操作必须由具名用户执行，不能只以 root 身份执行",
             ),
             code="operator-anonymous",
             where=ROOT,

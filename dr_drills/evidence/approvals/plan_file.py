@@ -1,9 +1,10 @@
-"""Plan files, from which an approver reads a recovery plan and its possible loss without access to the cloud."""
+"""Plan files, from which an approver reads a plan and its possible loss without access to the cloud."""
 
 from __future__ import annotations
 
 import json
 import os
+import shlex
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -24,8 +25,8 @@ MAX_FILE_BYTES = 4 << 20
 RECENT_S = 3600.0
 """How long a stated loss stands in for an estimate that cannot be read."""
 NEW_FILE_HINT = Text(
-    "ask the operator for the plan file that `govcloud recover` names",
-    "请向操作员索取 `govcloud recover` 给出的方案文件",
+    "ask the operator for the plan file that their command names",
+    "请向操作员索取其命令给出的方案文件",
 )
 
 
@@ -64,6 +65,11 @@ def save_plan_file(folder: Path, content: Mapping[str, Any], *, is_confirmed: bo
     return path
 
 
+def format_approve_command(topology: Path, plan_file: Path) -> Text:
+    command = shlex.join(("govcloud", "approve", str(topology), "--plan", str(plan_file)))
+    return Text(f"{command} --as NAME --key FILE", f"{command} --as 姓名 --key 密钥")
+
+
 def read_plan_file(path: Path, digest: str = "") -> PlanFile:
     """Read a plan file. Raises InputInvalid if it is malformed.
 
@@ -74,9 +80,9 @@ def read_plan_file(path: Path, digest: str = "") -> PlanFile:
     try:
         document = json.loads(raw.decode("utf-8"))
         content, stated = document["plan"], str(document["plan_sha256"])
-        actual, after = hash_plan(content), content["stated_loss"]["after"]
+        actual, after = hash_plan(content), content.get("stated_loss", {}).get("after")
         loss_after = datetime.fromisoformat(after) if after else None
-    except (ValueError, TypeError, KeyError, RecursionError) as error:
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError) as error:
         raise build_malformed_error(path) from error
     if {stated, digest or stated} != {actual}:
         raise GateRefused(
@@ -109,7 +115,8 @@ def find_plan_file(plan: str, folder: Path) -> PlanFile | None:
 
 
 def list_plan_files(folder: Path) -> Iterator[PlanFile]:
-    """Yield the intact plan files of a directory, newest first."""
+    """Yield the intact plan files of a directory that state the loss of a recovery, newest first."""
     for path in sorted(folder.glob(f"*{PLAN_SUFFIX}"), key=lambda path: -path.stat().st_mtime):
         with suppress(GovcloudError):
-            yield read_plan_file(path)
+            if "stated_loss" in (found := read_plan_file(path)).content:
+                yield found

@@ -10,11 +10,11 @@ from datetime import UTC, datetime
 from typing import Self
 
 from dr_drills.evidence.journal.event import encode_canonical_json
+from govcloud.allowed_signers import NAME_PATTERN
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 
 APPROVAL_PURPOSE = "govcloud drill approval: rows may be lost"
-APPROVER_NAME_PATTERN = re.compile(r"\w[\w.@-]{0,63}")
 DIGEST_PATTERN = re.compile(r"[0-9a-f]{64}")
 
 
@@ -33,7 +33,7 @@ class ApprovalStatement:
     @classmethod
     def new(cls, cloud: str, plan_sha256: str, topology_sha256: str, who: str) -> Self:
         """Create an approval statement dated now. Raises InputInvalid for a malformed name or plan digest."""
-        if not APPROVER_NAME_PATTERN.fullmatch(who):
+        if not NAME_PATTERN.fullmatch(who):
             what = Text(
                 "invalid approver name: use up to 64 letters, digits or _.@-",
                 "批准人姓名无效：最多 64 个字母、数字或 _.@-",
@@ -70,7 +70,7 @@ class ApprovalStatement:
             statement.text != text
             or statement.what != APPROVAL_PURPOSE
             or moment.tzinfo is None
-            or not APPROVER_NAME_PATTERN.fullmatch(statement.who)
+            or not NAME_PATTERN.fullmatch(statement.who)
         ):
             raise ValueError("the statement is not in the expected format")
         return statement

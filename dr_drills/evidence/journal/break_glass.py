@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from hashlib import sha256
 from pathlib import Path
 from typing import Protocol
 
+from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER, hash_plan, save_plan_file
 from dr_drills.evidence.journal.clock import JournalClock
 from dr_drills.evidence.journal.etcd_client import EtcdClient, EtcdKeyValue
 from dr_drills.evidence.journal.etcd_store import (
@@ -20,7 +20,7 @@ from dr_drills.evidence.journal.etcd_store import (
     join_event_lines,
     parse_intact_events,
 )
-from dr_drills.evidence.journal.event import JSON, Event, EventKind, encode_canonical_json
+from dr_drills.evidence.journal.event import JSON, Event, EventKind
 from dr_drills.evidence.journal.event_replicator import JournalSyncStatus
 from dr_drills.evidence.journal.file import Journal, read_for_resume, write_merged_journal
 from dr_drills.evidence.journal.local import JOURNAL, LocalJournalStore
@@ -85,7 +85,11 @@ def _read_each_member(etcd: EtcdClient, prefix: str) -> Iterator[tuple[str, int,
 
 def compute_break_glass_digest(run: str, last: Event | None) -> str:
     """Return the digest that two people must sign to let a drill continue after event `last` without etcd quorum."""
-    return sha256(encode_canonical_json({"break-glass": run, "after": last.digest if last else ""})).hexdigest()
+    return hash_plan(_build_plan(run, last))
+
+
+def _build_plan(run: str, last: Event | None) -> dict[str, str]:
+    return {"break-glass": run, "after": last.digest if last else ""}
 
 
 def resume_without_quorum(
@@ -112,7 +116,7 @@ def resume_without_quorum(
     try:
         local_events, torn = read_for_resume(folder) if (folder / JOURNAL).is_file() else ((), b"")
         joined = merge_events(local_events, seen.events)
-        names = _require_two_signers(run, joined, signed, etcd.name)
+        names = _require_two_signers(folder, joined, signed, etcd.name)
         aside = write_merged_journal(store, joined, local_events, torn=bool(torn))
     except BaseException:
         store.close()
@@ -140,8 +144,10 @@ def _require_quorum_lost(etcd: EtcdClient) -> None:
 
 
 def _require_two_signers(
-    run: str, joined: MergedEvents, signed: Sequence[VerifiedSignature], where: str
+    folder: Path, joined: MergedEvents, signed: Sequence[VerifiedSignature], where: str
 ) -> tuple[str, ...]:
+    """Return the signers of a run, whose `folder` is in the state directory's folder of runs."""
+    run = folder.name
     if joined.last is None:
         what = Text(
             f"run {run} was not found locally or on any reachable etcd member",
@@ -153,6 +159,7 @@ def _require_two_signers(
     names = tuple(dict.fromkeys(signature.who for signature in valid))
     if min(len(names), len({signature.key for signature in valid})) < REQUIRED_SIGNATURES:
         have = ", ".join(names) or "-"
+        file = save_plan_file(folder.parent.parent / PLANS_FOLDER, _build_plan(run, joined.last))
         raise GateRefused(
             Text(
                 f"two people must sign to continue without etcd quorum; signed so far: {have}",
@@ -161,8 +168,8 @@ def _require_two_signers(
             code="break-glass-signatures-missing",
             where=f"{run} {joined.last.seq}",
             fix=Text(
-                f"fence the active sites, then have two approvers each sign the digest {digest}",
-                f"确认生产中心已隔离后，各自签署 {digest}",
+                f"fence the active sites, then have two approvers each sign the plan {digest}, whose file is {file}",
+                f"确认生产中心已隔离后，由两位批准人各自签署方案 {digest}，方案文件为 {file}",
             ),
         )
     return names

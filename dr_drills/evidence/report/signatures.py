@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from base64 import b64decode
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
 from dr_drills.evidence.approvals.approvers import Approvers
@@ -46,16 +48,24 @@ def _list_signed_items(event: Event) -> Iterator[Mapping[str, Any]]:
     yield from event.data.get("signatures") or ()
 
 
+def _read_list(listed: Mapping[str, Any]) -> bytes:
+    """Return the bytes that the supervising party signed. They are recorded apart if they are not UTF-8."""
+    with suppress(KeyError, ValueError):
+        return b64decode(str(listed["list_base64"]))
+    return str(listed.get("list")).encode(errors="replace")
+
+
 def _find_problems(approval: Mapping[str, Any], cloud: str, supervisor: str) -> Iterator[tuple[str, Text]]:
     key, who = approval.get("key"), str(approval.get("who"))
-    if find_signing_key(str(approval.get("statement", "")), str(approval.get("signature"))) != key or not key:
+    statement = str(approval.get("statement", "")).encode(errors="replace")
+    if find_signing_key(statement, str(approval.get("signature"))) != key or not key:
         yield "V13", Text("the approval is not signed with the key it names", "批准并非由其所列密钥签名")
     listed: Mapping[str, Any] = approval.get("approvers") or {}
     if not listed.get("party"):
         if supervisor:
             yield "V14", Text(f"{who} was not on a list signed by a supervising party", f"监督方未将 {who} 列入名单")
         return
-    text = str(listed.get("list"))
+    text = _read_list(listed)
     signer = find_signing_key(text, str(listed.get("signature")), get_signature_namespace(cloud))
     if signer is None or signer != listed.get("key"):
         yield "V14", Text("the approvers list does not match its signature", "批准人名单与签署时不符")
@@ -67,5 +77,5 @@ def _find_problems(approval: Mapping[str, Any], cloud: str, supervisor: str) -> 
                 f"批准人名单由非预期的密钥 {signer} 签署",
             ),
         )
-    elif not any(entry.key == key and who in entry.names for entry in Approvers(text.encode()).entries):
+    elif not any(entry.key == key and who in entry.names for entry in Approvers(text).entries):
         yield "V14", Text(f"{who} is not on the list of approvers", f"{who} 不在批准人名单上")

@@ -92,6 +92,11 @@ FAULTS = {
     "approvers fail no-file": withdraw_approvers,
     "approvers fail expired": lambda c: list_expiring_approver(c, -2),
     "approvers warning expiring": lambda c: list_expiring_approver(c, 20),
+    "approvers fail bad-line": lambda c: c.list_approvers("li.na@office {0}", "chen@office {1}", "wu@office ssh-rsa"),
+    "approvers fail dashes": lambda c: c.list_approvers(
+        "li.na@office {0}", 'chen@office valid-before="2099-06-30" {1}'
+    ),
+    "approvers fail not-yet": lambda c: c.list_approvers("li.na@office {0}", 'chen@office valid-after="20990630" {1}'),
     "approvers fail unsigned": require_signed_list,
     "approvers fail operator": lambda c: c.list_approvers("li.na@office {0}", "zhao.min@office {1}"),
     "approvers fail operator-key": lambda c: write_atomically(c.root / ".ssh/id.pub", c.keys[1]),

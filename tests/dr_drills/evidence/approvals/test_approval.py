@@ -144,8 +144,8 @@ def test_approval_with_a_modified_statement_is_rejected(keys: Callable[[str], Pa
     approval = sign_as(keys, plan_sha256="d" * 64)
     forged = replace(approval, statement=approval.statement.replace("d" * 64, PLAN))
 
-    assert find_signing_key(approval.statement, approval.signature) is not None
-    assert find_signing_key(forged.statement, forged.signature) is None
+    assert find_signing_key(approval.statement.encode(), approval.signature) is not None
+    assert find_signing_key(forged.statement.encode(), forged.signature) is None
     with raises_code(GateRefused, "approval-signature-invalid"):
         verify(keys, forged)
 
