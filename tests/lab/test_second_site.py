@@ -34,7 +34,7 @@ RECORD_S = 10
 def load(small_city: DeployedCity, tmp_path: Path) -> Iterator[Load]:
     city = LabCity(small_city.path, small_city.govcloud.environ, tmp_path)
     reset_handover_limit(city)
-    with run_load(city, LoadOptions(scale=1, clients=4)) as running:
+    with run_load(city, LoadOptions(scale=1, clients=4, rate=20)) as running:
         yield running
 
 
@@ -99,3 +99,27 @@ def test_primary_without_a_partner_waits_until_a_second_person_approves(load, op
         for host in standbys:
             city.injector.heal("cut", "host", host)
     restore_health(load)
+
+
+@pytest.mark.parametrize("survivor", ["standby", "dr"])
+def test_survivor_waits_after_a_boot_until_recover_starts_it(small_city, load, operator, survivor) -> None:
+    """It cannot know whether the other two sites have taken over from it meanwhile."""
+    city, roles = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
+    (dr,) = (host for host in city.database_hosts if not host.active)
+    last = dr if survivor == "dr" else roles.standby
+    others = [host for host in city.database_hosts if host != last]
+    sites = [host.site for host in others]
+    with cut_in_turn(city, sites, 0):
+        for host in others:
+            city.power_off_host(host.name)
+        operator.recover(1, *sites, signed=True)
+        assert has_committed_since(load, time.monotonic(), 30)
+        for state in ("off", "on"):
+            small_city.govcloud.run("lab", "power", state, small_city.path, f"--host={last.name}")
+        assert not has_committed_since(load, time.monotonic(), 70)
+
+        operator.recover(1, *sites, signed=True)
+
+        assert has_committed_since(load, time.monotonic(), 30)
+    print(city.run_govcloud("recover", "--yes").text)
+    assert wait_for_status(city, READY_TIMEOUT_S, [], lambda: review_diverged_copies(city)) == []

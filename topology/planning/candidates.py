@@ -99,7 +99,7 @@ def _list_dr_failover_contexts(state: ClusterState) -> Iterator[PlanContext]:
 
 
 def _list_dr_restart_contexts(state: ClusterState) -> Iterator[PlanContext]:
-    """Yield a failover to a promoted DR site that waits after a boot. It starts once it fences the active sites."""
+    """Yield a failover to a promoted DR site that waits after a boot. The plan starts it."""
     if state.kind not in GROUP_KINDS and state.following(ClusterSide.DR) is Tristate.NO:
         yield from _list_dr_failover_contexts(state)
 

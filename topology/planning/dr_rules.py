@@ -13,6 +13,7 @@ from topology.planning.shared_rules import (
     AWAIT_SYNC_STANDBY,
     FENCE,
     PROVE_OFF,
+    START_SURVIVOR,
     VERIFY_WRITE,
     build_preparation,
     build_route_rule,
@@ -292,7 +293,10 @@ DR_TAKES_OVER = replace(
         "灾备中心已有同城最后一条 WAL 记录，且同城集群已转为备用集群",
     ),
 )
-CITY_FAILOVER = (PROVE_OFF, FENCE, PROMOTE_DR, build_route_rule(ClusterSide.DR), group.TAKE_OVER_AT_DR, VERIFY_WRITE)
+CITY_FAILOVER = (
+    *(PROVE_OFF, FENCE, START_SURVIVOR, PROMOTE_DR),
+    *(build_route_rule(ClusterSide.DR), group.TAKE_OVER_AT_DR, VERIFY_WRITE),
+)
 # A group moves first. If its step were still due later, it would run while another database waits without a primary.
 CITY_SWITCHOVER = (
     build_preparation(predicates.city_follows),

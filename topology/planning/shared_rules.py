@@ -50,6 +50,14 @@ def expect_chosen_primary(state: ClusterState, context: PlanContext, target: str
     return replace(promoted, holder=NO_SITE, writes=Tristate.UNKNOWN, needs_partner=False)
 
 
+def expect_started(state: ClusterState, context: PlanContext, target: str) -> ClusterState:
+    if predicates.will_elect_itself(state, context, target) is Tristate.YES:
+        return expect_new_primary(state, context, target)
+    if target == state.dr and state.following(ClusterSide.DR) is Tristate.NO:
+        return expect_chosen_primary(state, context, target)
+    return state.with_nodes({target: NodeRole.STANDBY})
+
+
 def expect_fenced(state: ClusterState, _context: PlanContext, target: str) -> ClusterState:
     return state.with_site(target, fenced=Tristate.YES)
 
@@ -146,6 +154,22 @@ PROVE_OFF = StepRule(
         "两个失效中心之间仍可能构成多数派：仅在本侧隔离并不能阻止它们写入，必须证明其已停止",
     ),
     kinds=ALL_KINDS,
+)
+START_SURVIVOR = StepRule(
+    id="start-survivor",
+    action=StepAction.START,
+    targets=target_new_primary,
+    guard=predicates.all_of(predicates.lost_are_off, predicates.lost_are_fenced),
+    done=predicates.all_of(predicates.is_running, predicates.negate(predicates.will_elect_itself)),
+    expect=expect_started,
+    undo=UndoPolicy.PERSON,
+    consent=RequiredApproval.SECOND_PERSON,
+    predicted_s=5.0,
+    timeout_s=120.0,
+    reason=Text(
+        "a database that has booted waits, because it cannot tell whether another site took over meanwhile",
+        "重新启动的数据库无法得知其他中心是否已在此期间接管，因此处于等待状态",
+    ),
 )
 VERIFY_WRITE = StepRule(
     id="verify-write",

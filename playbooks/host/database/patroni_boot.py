@@ -1,22 +1,20 @@
 """Starts Patroni. After a boot, it first makes sure that no other cluster took over while this host was off.
 
 A former primary that started beside the new one would acknowledge writes that are lost later (split-brain).
+A site that took over is no exception: while it was off, the others may have returned and taken over from it.
 """
 
 from __future__ import annotations
 
 import argparse
 import json
-import math
 import os
-import re
 import signal
 import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
-from ipaddress import ip_address, ip_network
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +32,6 @@ A reboot removes the file. An operator who knows that there was no takeover may 
 TAKEOVER_UNKNOWN = (
     f"cannot rule out a takeover, because some hosts do not answer. If there was none, run: touch {STARTED_MARKER}"
 )
-FENCES = Path("/var/lib/govcloud/fences")
 PAUSE_SECONDS = 2.0
 RUNNING = ("running", "streaming")
 
@@ -58,7 +55,7 @@ def find_start_blocker(cluster: ClusterAddresses) -> str:
     )
     if member is None:
         return "etcd does not answer"
-    if is_standby_cluster(cluster, member) or is_etcd_forced(cluster, member):
+    if is_standby_cluster(cluster, member) or is_etcd_rejoining(cluster, member):
         return ""
     if not cluster.others:
         return "" if is_etcd_whole(cluster) or all(map(is_reachable, cluster.peers)) else TAKEOVER_UNKNOWN
@@ -82,9 +79,9 @@ def is_standby_cluster(cluster: ClusterAddresses, member: str) -> bool:
     return "header" in response and saved.exists() and "standby_cluster" in json.loads(saved.read_bytes())
 
 
-def is_etcd_forced(cluster: ClusterAddresses, member: str) -> bool:
-    """Return whether etcd has fewer members than declared, which means that a takeover forced a new cluster here."""
-    return len(query_member(member, "cluster/member/list", {}).get("members", cluster.store)) < len(cluster.store)
+def is_etcd_rejoining(cluster: ClusterAddresses, member: str) -> bool:
+    """Return whether the lost sites are rejoining this one's etcd. Their databases are kept stopped until they have."""
+    return 1 < len(query_member(member, "cluster/member/list", {}).get("members", ())) < len(cluster.store)
 
 
 def is_etcd_whole(cluster: ClusterAddresses) -> bool:
@@ -117,24 +114,10 @@ def query_patroni(node: str, path: str) -> dict[str, Any]:
     return fetch_json(f"https://{node}:{REST_PORT}/{path}", create_tls_context())
 
 
-def are_fenced(nodes: list[str]) -> bool:
-    """Return whether this host fences all these nodes, as the DR site does after a failover.
-
-    Without the fences, the active sites may be its standbys, which a forced failback promotes while this host is off.
-    """
-    rules = "".join(file.read_text(encoding="utf-8") for file in FENCES.glob("*"))
-    networks = [ip_network(text) for text in re.findall(r"[\d.]+/\d+", rules)]
-    return all(any(ip_address(node) in network for network in networks) for node in nodes)
-
-
-def wait_until_safe(find_blocker: Callable[[], str], no_answer_timeout: float, others: list[str]) -> None:
-    """Wait until this node may start. If the `others` are fenced, wait at most `no_answer_timeout` for answers."""
-    began, last_reason = time.monotonic(), ""
+def wait_until_safe(find_blocker: Callable[[], str]) -> None:
+    """Wait until this node may start. No timeout ends the wait, because silence does not rule out a takeover."""
+    last_reason = ""
     while not STARTED_MARKER.exists() and (reason := find_blocker()):
-        if reason != TAKEOVER_UNKNOWN:
-            began = time.monotonic()  # Time without a network address must not use up the timeout.
-        elif time.monotonic() - began > no_answer_timeout and are_fenced(others):
-            return
         if reason != last_reason:
             print(f"waiting: {reason}", flush=True)
             last_reason = reason
@@ -149,9 +132,6 @@ def main(argv: list[str] | None = None) -> None:
         parser.add_argument(
             f"--{name}", default=[], type=lambda text: text.split(","), help="comma-separated addresses"
         )
-    parser.add_argument(
-        "--unheard", type=float, default=math.inf, metavar="SECONDS", help="how long to wait for answers"
-    )
     parser.add_argument("--shared-etcd", action="store_true", help="another database's takeover can force its etcd")
     parser.add_argument("command", nargs="+")
     args = parser.parse_args(argv)
@@ -159,7 +139,7 @@ def main(argv: list[str] | None = None) -> None:
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     if (args.others or args.shared_etcd) and (DATA / "PG_VERSION").exists():
         cluster = ClusterAddresses(args.scope, args.peers, args.store, args.others)
-        wait_until_safe(lambda: find_start_blocker(cluster), args.unheard, args.others)
+        wait_until_safe(lambda: find_start_blocker(cluster))
     if not STARTED_MARKER.exists():  # this user cannot touch a marker that root created
         STARTED_MARKER.touch()
     signal.signal(signal.SIGHUP, signal.SIG_DFL)

@@ -83,16 +83,14 @@ class ThreeSiteState:
     def may_start(self, site: str) -> bool:
         """Return whether a database may start after a power loss, because no other cluster can have taken over."""
         if site == DR:
-            city = [s for s in CITY if self.linked(DR, s) and self.runs(s)]
-            is_fencing = all((DR, s) in self.fences for s in CITY)
-            return self.dr_follows or (self.city_follows if city else is_fencing)
+            return self.dr_follows or (self.city_follows and any(self.linked(DR, s) and self.runs(s) for s in CITY))
         other = next(s for s in CITY if s != site)
         if self.linked(site, other) and self.runs(other):
             return True
         if not self.quorum(site):
             return False
-        if self.city_follows or len(self.stores[self.store_of(site)].members) < len(SITES):
-            return True  # The primary is at the DR site, or a survivor's new etcd cluster decides.
+        if self.city_follows or 1 < len(self.stores[self.store_of(site)].members) < len(SITES):
+            return True  # The primary is at the DR site, or the lost sites are rejoining a survivor's etcd cluster.
         dr_follows = self.linked(site, DR) and self.runs(DR) and self.dr_follows
         return dr_follows and (self.linked(site, other) or site in self.watched)
 

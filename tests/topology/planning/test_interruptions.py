@@ -11,7 +11,7 @@ from dr_drills.drills.decisions import DECISION_POLICIES
 from tests.topology.planning.sites import CITY, DR, OPERATOR, SITES
 from tests.topology.planning.test_recovery import HEALTHY, STATES, disconnect, restore_sites, state_after_plan
 from tests.topology.planning.truth import SimulatedCloud
-from tests.topology.planning.walks import lose_partners, move_to_dr, perform_step, settle
+from tests.topology.planning.walks import InvariantViolated, lose_partners, move_to_dr, perform_step, settle
 from topology.planning import recovery
 from topology.planning.cluster_state import ClusterSide, ClusterState, Tristate
 from topology.planning.plan import build_plan
@@ -136,3 +136,37 @@ def test_without_the_forced_failback_a_switchover_strands_the_cloud(monkeypatch:
     monkeypatch.setattr(recovery, "DIAGNOSIS_RULES", tuple(rules))
 
     assert ("city-steps-down/a", DR, "city-stepped-down") in set(list_strandings(*PLANNED[1]))
+
+
+SECOND_TAKEOVERS = [
+    (PlanKind.TAKEOVER, PlanContext(("a", DR), "b"), DR),
+    (PlanKind.CITY_FAILOVER, PlanContext(CITY, DR), "a"),
+]
+
+
+def take_over_twice(kind: PlanKind, context: PlanContext, returning: str) -> SimulatedCloud:
+    """Return the state after a survivor has lost power, another site has taken over from it, and it has booted."""
+    first = state_after_plan(kind, context, disconnect(*context.lost)).write(context.to).without_power(context.to)
+    second = run_recover(replace(first, cut=frozenset(), up=frozenset({returning})), [])
+    assert second.acknowledges(returning)
+    return settle(replace(second, up=second.up | {context.to}), [])
+
+
+@pytest.mark.parametrize(("kind", "context", "returning"), SECOND_TAKEOVERS)
+def test_survivor_that_was_replaced_stays_down_after_a_boot(kind, context, returning, monkeypatch) -> None:
+    """Its fences hide the others from it. If it trusted its own takeover, two sites would acknowledge writes."""
+    assert not take_over_twice(kind, context, returning).runs(context.to)
+
+    monkeypatch.setattr(SimulatedCloud, "may_start", lambda *_: True)
+    with pytest.raises(InvariantViolated, match="two sides"):
+        take_over_twice(kind, context, returning)
+
+
+@pytest.mark.parametrize(("kind", "context"), [one[:2] for one in SECOND_TAKEOVERS])
+def test_recover_starts_a_survivor_that_has_booted(kind: PlanKind, context: PlanContext) -> None:
+    """The other two sites are still lost."""
+    serving = state_after_plan(kind, context, disconnect(*context.lost)).write(context.to)
+    booted = settle(replace(serving.without_power(context.to), up=serving.up), [])
+    assert not is_served(booted)
+
+    assert is_served(run_recover(booted, []))

@@ -189,8 +189,10 @@ class SimulatedCloud(ThreeSiteState):
         store = self.stores[number]
         return joined.with_store(number, replace(store, members=store.members | {site}))
 
-    def _start(self, site: str, _context: PlanContext, _observer: str) -> SimulatedCloud:
+    def _start(self, site: str, context: PlanContext, _observer: str) -> SimulatedCloud:
         started = replace(self, stopped=self.stopped - {site}, touched=self.touched - {site})
+        if site == context.to and site not in context.lost:  # an approved takeover, which may lose the others' writes
+            started = replace(started, excused=self.excused | (self.acked - set(self.log(site))))
         return replace(started, booted=self.booted - {site})
 
     def _promote_dr(self, _site: str, context: PlanContext, _observer: str) -> SimulatedCloud:

@@ -143,8 +143,7 @@ patroni_boot: |
   ExecStart=
   ExecStart=/usr/bin/python3 {{ patroni_tools }}/patroni_boot.py --scope={{ patroni_scope }}
   {%- for option, hosts in patroni_boot_asks.items() if hosts %} --{{ option }}={{ hosts | map(attribute='address') | join(',') }}{% endfor %}
-  {%- if patroni_shared_etcd %} --shared-etcd{% endif %}
-  {%- if patroni_standby_of %} --unheard=60{% endif %} -- {{ patroni_tools }}/patroni_guard.py /etc/patroni/patroni.yml
+  {%- if patroni_shared_etcd %} --shared-etcd{% endif %} -- {{ patroni_tools }}/patroni_guard.py /etc/patroni/patroni.yml
 patroni_boot_asks:
   peers: "{{ patroni_peers | difference(patroni_others) | rejectattr('address', 'equalto', patroni_address) }}"
   store: "{{ patroni_etcd }}"

@@ -8,13 +8,11 @@ import os
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
-from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from inventories.fences import render_fence_rules
 from playbooks.host.database import patroni_boot
 from playbooks.host.database.patroni_boot import TAKEOVER_UNKNOWN, ClusterAddresses, find_start_blocker, wait_until_safe
 
@@ -63,8 +61,8 @@ def test_database_may_start_where_nobody_can_have_taken_over(answers: Answers) -
     assert find_start_blocker(CITY) == ""  # its own cluster kept running
     answers(FOLLOWS, dr_config=LED)
     assert find_start_blocker(CITY) == ""  # it is a standby cluster
-    answers(members=1, there=False)
-    assert find_start_blocker(CITY) == ""  # it took over alone itself
+    answers(members=2, there=False)
+    assert find_start_blocker(CITY) == ""  # the lost sites are rejoining its etcd
     answers(dr_config=FOLLOWS)
     assert find_start_blocker(CITY) == ""  # both active sites were down and both are back
 
@@ -92,40 +90,27 @@ def test_start_is_blocked_while_etcd_or_the_dr_site_is_unreachable(answers: Answ
     assert "etcd" in find_start_blocker(CITY)
 
 
-def test_wait_ends_on_the_marker_or_at_the_timeout(answers: Answers, capsys: pytest.CaptureFixture[str]) -> None:
-    """The timeout is for the last primary, from which nobody could take over. Each reason is logged once."""
-    answers()
-    wait_until_safe(lambda: TAKEOVER_UNKNOWN, no_answer_timeout=0.03, others=[])
-    assert capsys.readouterr().out == f"waiting: {TAKEOVER_UNKNOWN}\n"
+@pytest.mark.parametrize("others", [[DR], []])
+def test_site_that_took_over_alone_waits_too(answers: Answers, others: list[str]) -> None:
+    """The others may have returned and taken over while it was off."""
+    answers(members=1, there=False)
+    assert find_start_blocker(ClusterAddresses("records", [PEER], MEMBERS, others)) == TAKEOVER_UNKNOWN
 
+
+@pytest.mark.usefixtures("answers")
+def test_wait_ends_on_the_marker(capsys: pytest.CaptureFixture[str]) -> None:
+    """Each reason is logged once."""
     asked = []
 
-    def taken_over() -> str:
+    def find_blocker() -> str:
         asked.append(1)
         if len(asked) == 5:
             patroni_boot.STARTED_MARKER.touch()
-        return "another cluster took over"
+        return TAKEOVER_UNKNOWN
 
-    wait_until_safe(taken_over, no_answer_timeout=0.0, others=[])
-    assert len(asked) == 5
+    wait_until_safe(find_blocker)
 
-
-@pytest.mark.parametrize(("fenced", "is_held"), [((), True), (("a",), True), (("a", "b"), False)])
-def test_promoted_dr_host_starts_without_answers_only_behind_its_fences(
-    answers: Answers, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, fenced: tuple[str, ...], *, is_held: bool
-) -> None:
-    """After a planned switchover there are no fences, and a forced failback may have promoted an active site."""
-    answers()
-    networks = {"a": [IPv4Network("10.0.1.0/24")], "b": [IPv4Network("10.0.2.0/24")]}
-    monkeypatch.setattr(patroni_boot, "FENCES", tmp_path / "fences")
-    patroni_boot.FENCES.mkdir()
-    for site in fenced:
-        (patroni_boot.FENCES / site).write_text(render_fence_rules(site, networks))
-    reasons = iter([TAKEOVER_UNKNOWN] * 5 + [""])
-
-    wait_until_safe(lambda: next(reasons), no_answer_timeout=0.0, others=["10.0.1.1", PEER])
-
-    assert (next(reasons, None) is None) == is_held
+    assert (len(asked), capsys.readouterr().out) == (5, f"waiting: {TAKEOVER_UNKNOWN}\n")
 
 
 def test_command_replaces_the_process_and_a_restart_skips_the_check(
