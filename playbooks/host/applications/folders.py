@@ -78,7 +78,7 @@ def run_mount(path: Path, url: str, keys: tuple[str, str], user: str, host: str)
         if s3fs.poll() is not None or not os.access(path, os.F_OK):
             return 1
         guard = OpenGuard(path, Bucket(url, *keys), host)
-        relay.build_headers = guard.build_upload_headers
+        relay.build_headers = guard.build_transfer_headers
         guard.start()
         notify_ready()
         return s3fs.wait()

@@ -3,7 +3,7 @@
 s3fs gives all opens of a file one local copy, and refreshes it only after the last one is closed. The kernel therefore
 asks this guard before each open (fanotify). If the file has changed in the store and is still open on this host, the
 new open waits for the old ones to close, and fails if they do not. The guard remembers the version that each open got,
-so that the store can refuse an upload that is based on an outdated one.
+so that the store can refuse an upload that is based on an outdated one, and a download that would mix two.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class OpenGuard:
         for _ in range(READERS):
             Thread(target=self._read_events, daemon=True).start()
 
-    def build_upload_headers(self, name: str) -> dict[str, str]:
+    def build_transfer_headers(self, name: str) -> dict[str, str]:
         """Return the headers that tell the store how a file was opened."""
         headers = {OPENED_HEADER: version} if (version := self._by_name.get(name)) else {}
         return headers | ({APPEND_HEADER: "true"} if name in self._appended else {})

@@ -1,4 +1,4 @@
-"""Forwards s3fs's requests to the object store, and adds to each upload the version on which it is based.
+"""Forwards s3fs's requests to the object store, and adds to each transfer the version on which it is based.
 
 s3fs cannot say that itself: whenever a file is opened again, it takes the newest version's metadata, but keeps the old
 content. The kernel also chooses the offset of an append from a size that it has read before the open.
@@ -20,7 +20,7 @@ from playbooks.host.folder_protocol import BUCKET
 
 CHUNK_BYTES = 1 << 20
 CONNECT_SECONDS = 5
-UPLOAD = re.compile(rf"PUT /{BUCKET}/([^ ?]+) ".encode())
+TRANSFER = re.compile(rf"(?:PUT|GET) /{BUCKET}/([^ ?]+) ".encode())
 LENGTH = re.compile(rb"\r\ncontent-length: *(\d+)", re.IGNORECASE)
 
 
@@ -31,7 +31,7 @@ class Relay:
         self._store, self._listener = urlsplit(store_url), socket.create_server((LOOPBACK, 0))
         self.url = f"http://{LOOPBACK}:{self._listener.getsockname()[1]}"
         self.build_headers: Callable[[str], dict[str, str]] = lambda _name: {}
-        """Returns the headers to add to the upload of a file."""
+        """Returns the headers to add to an upload or a download of a file."""
 
     def start(self) -> None:
         Thread(target=asyncio.run, args=(self._serve(),), daemon=True).start()
@@ -58,8 +58,8 @@ class Relay:
     async def _forward(self, requests: asyncio.StreamReader, store: asyncio.StreamWriter) -> None:
         with suppress(OSError, EOFError):
             while head := await requests.readuntil(b"\r\n\r\n"):
-                if upload := UPLOAD.match(head):
-                    added = self.build_headers(unquote(upload[1].decode())).items()
+                if transfer := TRANSFER.match(head):
+                    added = self.build_headers(unquote(transfer[1].decode())).items()
                     head = head[:-2] + "".join(f"{key}: {value}\r\n" for key, value in added).encode() + b"\r\n"
                 store.write(head)
                 if length := LENGTH.search(head):

@@ -11,7 +11,7 @@ from typing import Any
 from urllib.parse import quote
 
 from swift.common.swob import HTTPForbidden, HTTPServiceUnavailable, Request, Response, wsgify
-from swift.common.utils import drain_and_close
+from swift.common.utils import close_if_possible, drain_and_close
 from swift.common.wsgi import make_pre_authed_request
 
 from playbooks.host.folder_protocol import (
@@ -139,9 +139,14 @@ def _get_version(headers: Mapping[str, str]) -> str:
 
 
 def _add_version(request: Request, response: Response, name: str) -> Response:
+    """Raises Swift's 403 response for a mount's read of a file that another host has replaced since it was opened."""
     response.headers[VERSION] = version = _get_version(response.headers)
+    is_own = response.headers.get(WRITER) == request.headers.get(WRITER_HEADER, "")
     if request.environ.get("swift.source") == "SSC":
         request.environ["swift.infocache"][COPY_SOURCE] = name, version
+    elif request.method == "GET" and not is_own and request.headers.get(OPENED_HEADER, version) != version:
+        close_if_possible(response.app_iter)
+        raise HTTPForbidden(body=b"Another host has changed the file since it was opened.")
     return response
 
 

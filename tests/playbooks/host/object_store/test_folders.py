@@ -72,6 +72,20 @@ def test_a_new_open_waits_for_a_reader_of_the_old_content(mounts: tuple[Path, Pa
         assert waiting.result() == "fee=2500\n"
 
 
+def test_a_reader_never_gets_parts_of_two_versions(mounts: tuple[Path, Path]) -> None:
+    """The unread part of the old content is gone. A host's own change does not fail its readers."""
+    here, there = mounts
+    (here / "deed").write_bytes(b"old" * 1000)
+    with (there / "deed").open("rb") as reader:
+        (here / "deed").write_bytes(b"new" * 2000)
+        with pytest.raises(OSError, match="Errno"):
+            reader.read()
+    with (there / "deed").open("rb") as reader:
+        (there / "deed").rename(there / "signed")
+
+        assert reader.read() == b"new" * 2000
+
+
 def test_a_close_fails_instead_of_undoing_another_hosts_write(mounts: tuple[Path, Path]) -> None:
     """This holds for a file that both hosts change, and for one that both create."""
     here, there = mounts
