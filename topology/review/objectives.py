@@ -7,6 +7,7 @@ from itertools import combinations
 
 from govcloud.text import Text
 from topology.derived.applications import DeclaredApplication, find_dns_service, list_applications
+from topology.derived.durability import needs_second_site
 from topology.derived.service_kind import get_kind_spec, is_database
 from topology.diagnostics.rules import Problem
 from topology.model import Tier
@@ -53,6 +54,29 @@ def find_zero_rpo_contradictions(context: ReviewContext) -> Iterator[Problem]:
                 "请部署到三个中心，或选用 rpo 大于零的等级",
             )
             yield Problem(("services", name, "tier"), message, fix)
+    yield from _find_databases_that_commit_alone(context)
+
+
+def _find_databases_that_commit_alone(context: ReviewContext) -> Iterator[Problem]:
+    """Yield a problem for each database whose own tier would lose the writes of an application with an RPO of 0."""
+    cloud = context.cloud
+    users = {
+        other: name
+        for name, tier, other in _list_dependencies(context, list_applications(cloud))
+        if tier and not cloud.tiers[tier].rpo and other in cloud.services and is_database(cloud.services[other])
+    }
+    for database, name in users.items():
+        own = context.tier(cloud.services[database].tier)
+        if not needs_second_site(cloud, database) and (own is None or own.rpo):
+            message = Text(
+                f"{name} has an RPO of 0, but its database {database} can acknowledge writes at one site alone",
+                f"{name} 不允许丢失数据，但其数据库 {database} 可能仅由一个中心确认写入",
+            )
+            fix = Text(
+                f"give {database} a tier with rpo: 0s or strict: true, or give {name} one with an rpo above 0",
+                f"请为 {database} 选用 rpo: 0s 或 strict: true 的等级，或为 {name} 选用 rpo 大于零的等级",
+            )
+            yield Problem(("services", database, "tier"), message, fix)
 
 
 def _find_inverted_tiers(context: ReviewContext) -> Iterator[Problem]:
