@@ -16,7 +16,8 @@ import pytest
 
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
-from stacks.store import lease, replica
+from stacks.rollout.recovery_lock import take_over_cloud_lock
+from stacks.store import lease, replica, sharing
 from stacks.store.sharing import hold_sites
 from stacks.store.site_lease import SiteLease
 from stacks.store.version import decode_version
@@ -119,6 +120,19 @@ def test_uploads_of_another_site_do_not_keep_recovery_waiting(team: Team, tmp_pa
         east.push()
         assert stop.is_set()
     assert (li.work(), chen.work(), chen.states()) == ("", "", {"fence": "set", "east": "late"})
+
+
+def test_recovery_takes_the_sites_over(team: Team, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The build stops at its next upload."""
+    (li, _, chen), stop = team, Event()
+    monkeypatch.setattr(sharing.time, "sleep", lambda _: None)
+    with hold(li, "east", stop=stop) as east:
+        assert "backend-lease-held" in chen.recover()
+        chen.run(take_over_cloud_lock)
+        assert "backend-lease-held" not in chen.recover()
+        li.path("east.health").write_text("late")
+        east.push()
+        assert stop.is_set()
 
 
 def test_machine_of_a_killed_build_recovers_at_once(team: Team) -> None:

@@ -155,11 +155,12 @@ def take_over_twice(kind: PlanKind, context: PlanContext, returning: str) -> Sim
 @pytest.mark.parametrize(("kind", "context", "returning"), SECOND_TAKEOVERS)
 def test_survivor_that_was_replaced_stays_down_after_a_boot(kind, context, returning, monkeypatch) -> None:
     """Its fences hide the others from it. If it trusted its own takeover, two sites would acknowledge writes."""
-    assert not take_over_twice(kind, context, returning).runs(context.to)
+    booted = take_over_twice(kind, context, returning)
+    assert not booted.runs(context.to)
 
-    monkeypatch.setattr(SimulatedCloud, "may_start", lambda *_: True)
+    monkeypatch.setattr(SimulatedCloud, "may_start", lambda _, site: site == context.to)
     with pytest.raises(InvariantViolated, match="two sides"):
-        take_over_twice(kind, context, returning)
+        settle(booted, [])
 
 
 @pytest.mark.parametrize(("kind", "context"), [one[:2] for one in SECOND_TAKEOVERS])
