@@ -14,6 +14,7 @@ from playbooks.host.mysql.group import MemberStatus
 from tests.lab.application_city import ApplicationCity
 from tests.lab.mysql_city import create_operator, inject, keep_writing, name_member, read_members, wait_for_group
 from tests.lab.test_mysql_failover import city
+from tests.lab.test_second_site import read_reported_loss
 
 __all__ = ["city"]
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(1800)]
@@ -26,6 +27,7 @@ def test_no_acknowledged_write_is_lost(city: ApplicationCity, tmp_path: Path, fi
     """The DR member claims that only if it had become the primary's only partner, which takes an expulsion."""
     primary, operator = wait_for_group(city), create_operator(city, tmp_path / "approvers")
     sites = [primary, OTHER_SITE[primary]] if first == "primary" else [OTHER_SITE[primary], primary]
+    home = Path(city.environ["GOVCLOUD_HOME"])
     with keep_writing(city) as ledger, ExitStack() as cuts:
         cuts.enter_context(inject(city, "cut", "site", sites[0]))
         time.sleep(gap_s)
@@ -47,5 +49,7 @@ def test_no_acknowledged_write_is_lost(city: ApplicationCity, tmp_path: Path, fi
         ledger.wait_for_write(60)
         print(f"{len(ledger.writes)} writes were acknowledged")
         assert ledger.list_lost(city, DR_PROXY) == []
+        assert gap_s == 1 or read_reported_loss(home, "content") == 0
     assert wait_until(lambda: city.run("recover", "--yes", expect=None).code == 0, 600, 5.0)
     assert wait_for_group(city) != "away"
+    assert read_reported_loss(home, "content") == 0

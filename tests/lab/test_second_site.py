@@ -44,10 +44,10 @@ def operator(small_city: DeployedCity, tmp_path: Path) -> OnCallOperator:
     return OnCallOperator(small_city.govcloud, small_city.path, people)
 
 
-def read_reported_loss(small_city: DeployedCity) -> int | None:
-    reports = sorted(small_city.home.glob("**/drills/*/report.json"), key=lambda file: file.stat().st_mtime)
+def read_reported_loss(home: Path, service: str = "records") -> int | None:
+    reports = sorted(home.glob("**/drills/*/report.json"), key=lambda file: file.stat().st_mtime)
     incidents = [one["incident"] for file in reports if "incident" in (one := json.loads(file.read_text()))]
-    return incidents[-1]["services"]["records"]["loss"]["transactions"]
+    return incidents[-1]["services"][service]["loss"]["transactions"]
 
 
 def has_committed_since(load: Load, since: float, timeout_s: float) -> bool:
@@ -76,9 +76,9 @@ def test_dr_site_is_promoted_without_loss_and_the_report_says_so(small_city, loa
         operator.recover(1, *sites, signed=True)
         assert has_committed_since(load, time.monotonic(), 30)
         assert verify_dr_site(load) == []
-        assert gap_s < RECORD_S or read_reported_loss(small_city) == 0
+        assert gap_s < RECORD_S or read_reported_loss(small_city.home) == 0
     restore_health(load)
-    assert read_reported_loss(small_city) == 0
+    assert read_reported_loss(small_city.home) == 0
     print(f"{first} first, {gap_s} s: 0 of {len(load.checker.list_acknowledgements())} acknowledged writes lost")
 
 
