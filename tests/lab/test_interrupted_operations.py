@@ -124,3 +124,21 @@ def test_active_sites_take_the_primary_back_from_a_lost_dr_site(
         assert query(small_city, AWAY, ROWS, f"{saved}query") == "1,2"
         run(*shell, f"touch {saved}reviewed")
     query(small_city, find_city_primary(small_city), "checkpoint")
+
+
+def test_status_and_recover_name_a_rotation_that_a_site_missed(small_city: DeployedCity) -> None:
+    """The standby's site is cut off between two stages, and the named command restores its replication."""
+    run, path = small_city.govcloud.run, small_city.path
+    site = "south" if find_city_primary(small_city) == NORTH else "north"
+    run("secrets", "renew", path, "passwords", "--step", "--yes", limit=LIMIT_S)
+    run("lab", "cut", path, f"--site={site}")
+    try:
+        assert run("secrets", "renew", path, "--yes", expect=None, limit=LIMIT_S).code
+    finally:
+        run("lab", "heal", path)
+
+    (unfinished,) = run("status", path, "--json", expect=None).document["unfinished"]
+    assert "secrets renew" in unfinished["command"]
+    assert "rotation-unfinished" in run("recover", path, "--plan-only", "--json", expect=None).out
+    run("secrets", "renew", path, "--yes", limit=LIMIT_S)
+    small_city.wait_until_healthy()
