@@ -208,8 +208,8 @@ ApprovedPlan = Annotated[
     str,
     build_option(
         "--plan",
-        "the plan file that `recover` names, or the digest on the last line of `drill plan`",
-        "`recover` 给出的方案文件，或 `drill plan` 末行的摘要",
+        "the plan file that the operator's command names, or its digest",
+        "操作员的命令给出的方案文件，或其摘要",
         "FILE|SHA256",
     ),
 ]
