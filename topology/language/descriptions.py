@@ -340,7 +340,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "`test-failover` 的数据来源：灾备中心的副本或备份。",
         ),
         "carrier": Text("The carrier that fails.", "失效的运营商。"),
-        "site": Text("The target site, one of `sites`.", "所针对的中心，取自 `sites`。"),
+        "site": Text(
+            "The target site, one of `sites`. By default, the site that has the primary when the drill starts.",
+            "所针对的中心，取自 `sites`；默认为演练开始时主库所在的中心。",
+        ),
         "service": Text("The target service, one of `services`.", "所针对的服务，取自 `services`。"),
         "schedule": Text(
             "A systemd calendar expression, in `time_zone` unless it ends with its own time zone.",

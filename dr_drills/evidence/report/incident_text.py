@@ -104,9 +104,8 @@ def list_findings(incident: Incident) -> Iterator[tuple[Text, Text]]:
 
 
 _OPEN = Text(
-    "open until a plan brings the lost sites back and counts the missing transactions; if the hosts rejoin by "
-    "themselves, `govcloud status` lists what they saved",
-    "未结束，待方案使失效中心重新加入并清点缺失的事务；若主机自行重新加入，`govcloud status` 会列出其保存的数据",
+    "open; when the lost hosts are back, `govcloud recover` counts the missing transactions and closes it",
+    "未结束；失效的主机恢复后，`govcloud recover` 会清点缺失的事务并结束该事件",
 )
 
 
