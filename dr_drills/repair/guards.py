@@ -125,7 +125,8 @@ def is_plan_needed(state: CloudState, service: str, kind: PlanKind) -> bool:
 
 def _is_failback_unfinished(state: CloudState, service: str) -> bool:
     """Look at the route files, because a proxy without a backend may also just be cut off from the primary."""
-    routes = (host.report.routes for host in state.hosts if host.report and service in host.host.proxy.services)
+    proxies = (host for host in state.hosts if host.host.runs(Component.PROXY) and service in host.host.proxy.services)
+    routes = (host.report.routes for host in proxies if host.report)
     is_misrouted = any(one.get(f"route-{service}", one.get("route")) == ClusterSide.DR for one in routes)
     return is_misrouted or state.worlds[service].following(ClusterSide.DR) is Tristate.NO
 

@@ -131,6 +131,14 @@ def test_database_given_up_for_a_takeover_never_takes_writes(situation: str, los
         assert failure.repair in list_repairs(cloud.fail(failure).settle().observe())
 
 
+def test_failback_is_unfinished_only_while_the_dr_site_is_no_standby() -> None:
+    """Most of the hosts that report are not proxies."""
+    promoted = ModelCloud(replace(CLOUD.truth, dr_follows=False, stopped=frozenset({DR})))
+
+    assert is_plan_needed(promoted.observe(), SERVICE, PlanKind.FINISH_FAILBACK)
+    assert not is_plan_needed(CLOUD.observe(), SERVICE, PlanKind.FINISH_FAILBACK)
+
+
 def test_database_that_a_plan_stopped_is_left_to_the_planner() -> None:
     """Even where the takeover never happened."""
     state = ModelCloud.from_truth(replace(CLOUD.truth, stopped=frozenset("b"))).settle().observe()
