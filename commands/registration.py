@@ -7,9 +7,11 @@ import os
 import sys
 from collections.abc import Callable
 from copy import copy
+from datetime import UTC, tzinfo
 from enum import StrEnum
-from functools import wraps
+from functools import cache, wraps
 from itertools import dropwhile
+from pathlib import Path
 from typing import Annotated, Any, get_args
 
 import typer
@@ -166,6 +168,8 @@ def _wrap_command(function: Callable[..., int | None]) -> Callable[..., None]:
 
     def call(console: Console, given: dict[str, Any]) -> int | None:
         chosen = {name: given.get(name) or choose_topology(console, mark) for name, mark in topologies.items()}
+        if paths := [path for path in chosen.values() if isinstance(path, Path)]:
+            console.find_time_zone = cache(lambda: _read_time_zone(paths[0]))
         if not given.keys() & _CONSENT_OPTIONS or given.get("watch"):  # a watch must follow later deployments
             return function(console, **given | chosen)
         from topology.language.read_once import freeze_inputs, have_inputs_changed
@@ -197,6 +201,16 @@ def _wrap_command(function: Callable[..., int | None]) -> Callable[..., None]:
     framed.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]  # the signature Typer reads
     framed.__annotations__ = {p.name: p.annotation for p in parameters}
     return framed
+
+
+def _read_time_zone(topology: Path) -> tzinfo | None:
+    from topology.language.time_zones import get_cloud_zone
+    from topology.load import load_cloud
+
+    try:
+        return get_cloud_zone(load_cloud(topology))
+    except (GovcloudError, OSError):  # the line is still printed, and names its zone
+        return UTC
 
 
 def _silence_library_logs(*, debug: bool) -> None:

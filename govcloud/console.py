@@ -12,6 +12,7 @@ import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import UTC, tzinfo
 from io import TextIOWrapper
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, Protocol, TextIO
@@ -19,6 +20,7 @@ from unicodedata import category
 
 from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
 from govcloud.text import NOTHING, Text
+from govcloud.times import localize_times
 from govcloud.wrapping import MAX_WIDTH, fit_columns, wrap_text
 
 if TYPE_CHECKING:
@@ -117,6 +119,8 @@ class Console:
     ) -> None:
         self.lang, self.as_json, self.debug = lang, as_json, debug
         self.max_width: int | None = None
+        self.find_time_zone: Callable[[], tzinfo | None] = lambda: UTC
+        """Returns the zone in which lines and tables show times. JSON documents keep UTC."""
         self.out, self.err = _escape_on_error(out or sys.stdout), _escape_on_error(err or sys.stderr)
 
     def limit_width(self) -> None:
@@ -236,7 +240,8 @@ class Console:
         return wrap_text(self._localize(text), self.max_width) if self.max_width else self._localize(text)
 
     def _localize(self, text: Text | str) -> str:
-        return strip_control_characters(text if isinstance(text, str) else text.say(self.lang))
+        chosen = text if isinstance(text, str) else text.say(self.lang)
+        return localize_times(strip_control_characters(chosen), self.find_time_zone)
 
     def _write(self, stream: TextIO, text: str) -> None:
         """Write text, and discard further output if the pipe or terminal is closed, so that the operation continues."""

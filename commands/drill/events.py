@@ -34,6 +34,9 @@ def format_incident_event(event: Event) -> Text | None:
     """Return an event of a real recovery as one line, or None if it says nothing about the users' service or data."""
     if event.kind in {"measured", "run-ended"} or (event.kind == "gate" and event.row == "by-person"):
         return None
+    if event.kind in {"run-began", "resumed"}:  # The Chinese lines would call it a drill.
+        line = format_event(event)
+        return Text(line.en, line.zh.replace("演练", "执行", 1))
     if event.kind in {"phase-began", "phase-ended"}:
         return _INCIDENT_WAITS.get(event.row) if event.kind == "phase-began" else None
     if "saved" in event.data:  # The summary follows, with every saved copy and the command that opens it.

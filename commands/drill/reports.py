@@ -13,6 +13,7 @@ from commands.drill.incident_summary import print_incident
 from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.text import Text
+from govcloud.times import parse_time_zone
 from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
@@ -111,6 +112,7 @@ def show_report(console: Console, run: str, html: Path | None) -> int:
 
     folder = find_run_folder(run)
     shown = ShowReportResult(derive_report(folder))
+    console.find_time_zone = lambda: parse_time_zone(shown.report.get("time_zone"))
     if html:
         write_text_atomically(html, render_report_html(shown.report))
     code = console.print_report(shown, report_tables)

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Table
 from govcloud.text import NOTHING, Text
-from topology.language.time_zones import to_local_time
+from govcloud.times import format_time
+from topology.language.time_zones import get_cloud_zone
 from topology.model.values import duration
 
 if TYPE_CHECKING:
@@ -73,7 +74,7 @@ def drill_table(cloud: Cloud, calendars: Mapping[str, str], last_runs: Mapping[s
 
 
 def _describe_scheduled_run(cloud: Cloud, run: ScheduledRun) -> Text:
-    began, outcome = f"{to_local_time(cloud, run.began):%Y-%m-%d %H:%M}", OUTCOME_LABELS[run.outcome]
+    began, outcome = format_time(run.began, get_cloud_zone(cloud)), OUTCOME_LABELS[run.outcome]
     return Text(f"{began} {outcome.en} {run.code}".rstrip(), f"{began} {outcome.zh} {run.code}".rstrip())
 
 
@@ -135,7 +136,7 @@ def run_table(runs: Iterable[RecordedRun]) -> Table:
     rows = tuple(
         (
             Text(f"{row['run']} (incident)", f"{row['run']}（真实事件）") if row["incident"] else row["run"],
-            row["began"] or "?",
+            format_time(row["began"]) if row["began"] else "?",
             row["verdict"] or "-",
             Text("yes", "是") if row["open"] else NOTHING,
         )
@@ -154,10 +155,21 @@ def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
         Text("confirmed by", "确认者"),
     )
     rows = tuple(
-        (*(str(event[name] or "?") for name in ("at", "service", "from", "to")), ", ".join(event["observers"] or "?"))
+        (
+            _format_recorded_time(event["at"]),
+            *(str(event[name] or "?") for name in ("service", "from", "to")),
+            ", ".join(event["observers"] or "?"),
+        )
         for event in failovers
     )
     return Table(columns, rows, title=Text("\nAutomatic failovers", "\n自动切换记录"))
+
+
+def _format_recorded_time(at: object) -> str:
+    try:
+        return format_time(str(at))
+    except ValueError:  # a damaged record still shows that a failover happened
+        return "?"
 
 
 def _find_incident(run: RecordedRun) -> str | None:

@@ -9,6 +9,7 @@ from typing import Any
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from govcloud.times import format_time
 from health.findings import HealthFinding, failed, unknown
 from health.probes.exporter import read_host
 from health.probes.failover import AgentReading, FailoverCount
@@ -48,7 +49,7 @@ class FailoverView:
         running, total, count = len(self.running), len(self.agents), self.count
         en, zh = f"{running} of {total} agents running", f"{total} 个切换代理中有 {running} 个在运行"
         if count and count.last:
-            last, at = count.last, _format_time(count.last.at)
+            last, at = count.last, format_time(datetime.fromtimestamp(count.last.at, UTC))
             en += f"; automatic failovers: {count.total}, the last from {last.source} to {last.target} at {at}"
             zh += f"；自动切换 {count.total} 次，最近一次于 {at} 由 {last.source} 切至 {last.target}"
         if count and not count.remaining:

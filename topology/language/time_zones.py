@@ -29,6 +29,11 @@ def drill_calendars(cloud: Cloud) -> dict[str, str]:
     return {name: add_time_zone(cloud, drill.schedule) for name, drill in cloud.drills.items() if drill.schedule}
 
 
+def get_cloud_zone(cloud: Cloud) -> ZoneInfo | None:
+    """Return the cloud's time zone, or None for this machine's if the cloud has none."""
+    return ZoneInfo(cloud.time_zone) if cloud.time_zone else None
+
+
 def to_local_time(cloud: Cloud, time: datetime) -> datetime:
     """Convert a time to the cloud's time zone, or to this machine's if the cloud has none."""
-    return time.astimezone(ZoneInfo(cloud.time_zone) if cloud.time_zone else None)
+    return time.astimezone(get_cloud_zone(cloud))

@@ -170,7 +170,7 @@ def _check_hash_chain(events: Sequence[Event | None]) -> Iterator[JournalFinding
                     "哈希链断裂：本行或前一行被替换",
                 )
             if line == 1 and event.kind != EventKind.RUN_BEGAN:
-                yield _build_failure("V05", 1, "is not a run-began event", "不是演练开始事件")
+                yield _build_failure("V05", 1, "is not a run-began event", "不是执行开始事件")
         before = event
 
 
@@ -203,7 +203,7 @@ def _check_head_matches(events: Sequence[Event | None], head: JournalHead) -> It
     first, last = events[0], events[head.seq]
     if first is not None and first.data.get("run") != head.run:
         yield _build_failure(
-            "V07", 1, f"belongs to a different run than the head ({head.run})", f"与链头不是同一次演练（{head.run}）"
+            "V07", 1, f"belongs to a different run than the head ({head.run})", f"与链头不是同一次执行（{head.run}）"
         )
     if last is not None and last.digest != head.digest:
         yield _build_failure(

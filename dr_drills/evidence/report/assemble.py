@@ -36,7 +36,7 @@ RUN_METADATA_KEYS = (
     "sites",
     "links",
 )
-OPTIONAL_METADATA_KEYS = ("environment", "not_tested")
+OPTIONAL_METADATA_KEYS = ("environment", "not_tested", "time_zone")
 """Keys that journals of older releases lack. Their reports must omit them too, or verification would fail."""
 
 

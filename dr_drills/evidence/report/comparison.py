@@ -1,28 +1,30 @@
 """Compares a report written by another govcloud version with the one that this version derives from the journal.
 
-Versions word their sentences differently, so only the facts are compared: all data, every verdict, and the numbers
-inside the sentences.
+Versions differ in wording and markup, so only the facts are compared: all data, every verdict, and the numbers inside
+the sentences.
 """
 
 from __future__ import annotations
 
 import html
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping
-from itertools import zip_longest
 from typing import Any
 
+from dr_drills.evidence.report.page import render_report_html
 from dr_drills.evidence.report.words import VERDICTS
+from govcloud.times import parse_time_zone
 
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
-_TRANSLATED_TEXT = re.compile(r'(<t?span class="(?:zh|en)"[^>]*>)([^<]*)')
+_TIME = re.compile(r"(?:(\d{4}-\d\d-\d\d)[ T])?(\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)?")
+_WORD = re.compile(r"\w+(?:\.\w+)*")
+_TRANSLATED_TEXT = re.compile(r'<span class="(?:zh|en)"[^>]*>(.*?)</span>', re.DOTALL)
+_LAYOUT = re.compile(r"<(style|svg|nav|h2)\b.*?</\1>", re.DOTALL)
+_TAG = re.compile(r"<[^>]*>")
 _VERDICT_LABELS = frozenset(label for text in VERDICTS.values() for label in text)
-_OLD_MAP_LAYOUT = re.compile(
-    r'(?<=<rect class="city) well(?=")'
-    r'|(?<=<rect class="badge") x="[\d.]+" y="[\d.]+" width="(?:84|106)"'
-    r'|(?<=<text class="small badge-text inside") x="[\d.]+"'
-)
-"""The parts of the site map that early versions drew differently. None of them holds a fact."""
+_EARLIER_ZONES = ("UTC", "UTC+08:00")
+"""The time zones of the pages whose run recorded none."""
 
 
 def list_different_facts(stored: Mapping[str, Any], derived: Mapping[str, Any]) -> list[str]:
@@ -33,10 +35,12 @@ def list_different_facts(stored: Mapping[str, Any], derived: Mapping[str, Any]) 
         return ["reasons or chain"]
 
 
-def find_different_line(stored_html: str, derived_html: str) -> int | None:
-    """Return the first line at which two HTML reports differ in markup, verdicts or numbers; None if there is none."""
-    pairs = zip_longest(*(_remove_wording(page).split("\n") for page in (stored_html, derived_html)))
-    return next((number for number, (stored, derived) in enumerate(pairs, 1) if stored != derived), None)
+def list_unsupported_facts(page: str, document: Mapping[str, Any]) -> list[str]:
+    """Return the verdicts, figures, times and names that a page shows more often than the report's data account for."""
+    supported: Counter[str] = Counter()
+    for zone in [document["time_zone"]] if "time_zone" in document else _EARLIER_ZONES:
+        supported |= _count_facts(render_report_html(document, parse_time_zone(zone)))
+    return list(_count_facts(page) - supported)
 
 
 def _find_differences(stored: object, derived: object, path: tuple[str, ...]) -> Iterator[str]:
@@ -60,12 +64,14 @@ def _extract_facts(report: Mapping[str, Any]) -> dict[str, Any]:
     return {**report, "made_by": None, "reasons": reasons, "chain": {**report["chain"], "findings": findings}}
 
 
-def _remove_wording(page: str) -> str:
-    def keep_facts(match: re.Match[str]) -> str:
-        tag, text = match.groups()
-        return tag + (text if text in _VERDICT_LABELS else _extract_numbers(html.unescape(text)))
+def _count_facts(page: str) -> Counter[str]:
+    def keep_facts(found: re.Match[str]) -> str:
+        return f" {found[1] if found[1] in _VERDICT_LABELS else _extract_numbers(html.unescape(found[1]))} "
 
-    return _TRANSLATED_TEXT.sub(keep_facts, _OLD_MAP_LAYOUT.sub("", page))
+    page = _LAYOUT.sub(" ", page)
+    times = [" ".join(parts).strip() for parts in _TIME.findall(page)]
+    text = _TAG.sub(" ", _TRANSLATED_TEXT.sub(keep_facts, _TIME.sub(" ", page)))
+    return Counter([*times, *_WORD.findall(html.unescape(text))])
 
 
 def _extract_numbers(text: str) -> str:

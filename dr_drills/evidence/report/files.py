@@ -17,7 +17,7 @@ from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import JournalFinding, JournalHead, read_intact_prefix, verify_journal
 from dr_drills.evidence.report import restores, signatures
 from dr_drills.evidence.report.assemble import build_drill_report
-from dr_drills.evidence.report.comparison import find_different_line, list_different_facts
+from dr_drills.evidence.report.comparison import list_different_facts, list_unsupported_facts
 from dr_drills.evidence.report.page import render_report_html
 from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION, RunRecord
 from dr_drills.evidence.report.signatures import verify_approval_signatures
@@ -49,7 +49,7 @@ MAX_NAMED_DIFFERENCES = 5
 VERIFY_RULES: dict[str, Text] = {
     "V10": Text("The client attempt logs match the digests in the journal.", "客户端尝试记录与日志中的摘要一致。"),
     "V11": Text("report.json matches the journal.", "report.json 与日志一致。"),
-    "V12": Text("report.html matches report.json.", "report.html 与 report.json 一致。"),
+    "V12": Text("report.html shows only what the journal supports.", "report.html 所示内容均有日志为据。"),
     **signatures.REASONS,
     "V15": Text(
         "Resuming the run discarded no event that another site had recorded.", "续跑时没有搁置其他中心记录的事件。"
@@ -117,6 +117,17 @@ def verify_run(
     return tuple(found)
 
 
+def derive_stored_report(folder: Path) -> dict[str, Any]:
+    """Build a run's report from its journal, under the rules of the stored one if that can be read."""
+    record = RunRecord(read_intact_prefix(_read_journal(folder)))
+    try:
+        stored = json.loads((folder / REPORT_JSON).read_bytes())
+        copies, revision = _list_head_copies(stored), _choose_revision(stored, record)
+    except (OSError, ValueError, TypeError, KeyError, RecursionError):
+        return derive_report(folder)
+    return derive_report(folder, copies, revision=revision)
+
+
 def _read_external_head(head: Path | None, folder: Path) -> tuple[JournalHead, ...]:
     """Read an off-site copy of the journal head (the last event's hash) from a file.
 
@@ -179,7 +190,7 @@ def _read_journal(path: Path) -> bytes:
     file = path / JOURNAL if path.is_dir() else path
     if not file.is_file():
         raise InputInvalid(
-            Text("no journal was found at this path", "此处没有演练日志"),
+            Text("no journal was found at this path", "此处没有执行日志"),
             code="journal-missing",
             where=str(path),
             fix=Text("pass the directory of a run, or its journal file", "请给出演练目录或其日志文件"),
@@ -197,21 +208,28 @@ def _verify_attempt_logs(folder: Path, events: tuple[Event, ...]) -> Iterator[Jo
             )
 
 
+def _list_head_copies(document: Mapping[str, Any]) -> list[str]:
+    return [str(name) for name in document["chain"]["copies"]]
+
+
+def _choose_revision(document: Mapping[str, Any], record: RunRecord) -> int:
+    """A report cannot claim older, more lenient rules than those under which its run began."""
+    claimed = operator.index(document.get("rules_revision", FIRST_REVISION))
+    return min(RULES_REVISION, max(claimed, int(record.facts.get("rules_revision", FIRST_REVISION))))
+
+
 def _verify_report_files(folder: Path, head: JournalHead, record: RunRecord) -> Iterator[JournalFinding]:
     if not (folder / REPORT_JSON).is_file():
         return
     try:
         document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
-        copies = [str(name) for name in document["chain"]["copies"]]
-        revision = operator.index(document.get("rules_revision", FIRST_REVISION))
+        copies, revision = _list_head_copies(document), _choose_revision(document, record)
         page = (folder / REPORT_HTML).read_text(encoding="utf-8") if (folder / REPORT_HTML).is_file() else None
     except (ValueError, TypeError, KeyError, RecursionError):
         yield _build_failure(
             "V11", f"{REPORT_JSON} or {REPORT_HTML} cannot be read", f"{REPORT_JSON} 或 {REPORT_HTML} 无法读取"
         )
         return
-    # A report cannot claim older, more lenient rules than those under which its run began.
-    revision = min(RULES_REVISION, max(revision, record.facts.get("rules_revision", FIRST_REVISION)))
     if document.get("made_by", compute_report_code_digest()) != compute_report_code_digest():
         yield from _compare_across_versions(document, derive_report(folder, copies, head, revision), page, record)
         return
@@ -230,13 +248,13 @@ def _compare_across_versions(
     A difference is unknown rather than a failure only if that version's rules are not known and could explain it.
     """
     if keys := list_different_facts(document, derived):
-        listed = make_printable(", ".join(keys[:MAX_NAMED_DIFFERENCES]))
-        rule, name, where = "V11", REPORT_JSON, Text(listed, listed)
-    elif page is not None and (line := find_different_line(page, render_report_html(derived))):
-        rule, name, where = "V12", REPORT_HTML, Text(f"line {line}", f"第 {line} 行")
+        rule, name, named = "V11", REPORT_JSON, keys
+    elif page is not None and (named := list_unsupported_facts(page, derived)):
+        rule, name = "V12", REPORT_HTML
     else:
         return
-    en, zh = f"{name} does not match the journal at {where.en}", f"{name} 与日志不符：{where.zh}"
+    where = make_printable(", ".join(named[:MAX_NAMED_DIFFERENCES]))
+    en, zh = f"{name} does not match the journal at {where}", f"{name} 与日志不符：{where}"
     verdicts = (derived["verdict"], record.ended.data.get("verdict") if record.ended else None)
     if (
         document["made_by"] == LAST_CODE_WITHOUT_REVISION

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 from collections.abc import Mapping
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, tzinfo
 from typing import Any
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
@@ -15,8 +16,8 @@ from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.site_map import BOX_H, BOX_W, build_site_map
 from dr_drills.evidence.report.timeline import LABEL_COLUMN_WIDTH, PHASE_H, WIDTH, build_timeline_panels
 from govcloud.text import Text
+from govcloud.times import format_offset, format_time, localize_times, parse_time_zone
 
-BEIJING = timezone(timedelta(hours=8))
 TEMPLATES = Environment(
     loader=PackageLoader("dr_drills.evidence.report"),
     autoescape=True,
@@ -26,8 +27,9 @@ TEMPLATES = Environment(
 )
 
 
-def render_report_html(document: Mapping[str, Any]) -> str:
-    """Render a report as HTML. The output is deterministic, so that it can be verified later."""
+def render_report_html(document: Mapping[str, Any], zone: tzinfo | None = None, notice: Text | None = None) -> str:
+    """Render a report as HTML, by default in the time zone that its run recorded. The output is deterministic."""
+    zone = zone or parse_time_zone(document.get("time_zone"))
     context = {
         "d": document,
         "verdict": words.VERDICTS[document["verdict"]],
@@ -35,17 +37,21 @@ def render_report_html(document: Mapping[str, Any]) -> str:
         "sentences": incident_text,
         "style_hash": compute_style_hash(),
         "told": _list_rules_not_passed(document),
+        "notice": notice,
+        "local": lambda at: datetime.fromisoformat(at).astimezone(zone),
     }
     if "restore" in document:
-        return TEMPLATES.get_template("restore.html").render(context)
-    return TEMPLATES.get_template("report.html").render(
-        context,
-        headline=summarize_outages if "longest_outage" in document else dict,
-        map=build_site_map(document),
-        panels=build_timeline_panels(document),
-        box=(BOX_W, BOX_H),
-        axis=(WIDTH, LABEL_COLUMN_WIDTH, PHASE_H),
-    )
+        page = TEMPLATES.get_template("restore.html").render(context)
+    else:
+        page = TEMPLATES.get_template("report.html").render(
+            context,
+            headline=summarize_outages if "longest_outage" in document else dict,
+            map=build_site_map(document),
+            panels=build_timeline_panels(document),
+            box=(BOX_W, BOX_H),
+            axis=(WIDTH, LABEL_COLUMN_WIDTH, PHASE_H),
+        )
+    return localize_times(page, lambda: zone)
 
 
 def compute_style_hash(css: str | None = None) -> str:
@@ -72,9 +78,9 @@ def capitalize_first(text: str) -> str:
     return text[:1].upper() + text[1:]
 
 
-def format_beijing_time(at: str | None) -> str:
-    """Format an ISO 8601 time as Beijing time, to the second."""
-    return datetime.fromisoformat(at).astimezone(BEIJING).strftime("%Y-%m-%d %H:%M:%S") if at else "–"
+def split_commands(text: object) -> list[str]:
+    """Split a sentence so that every second part is one that it has between backticks."""
+    return re.split(r"`([^`]+)`", str(text))
 
 
 def scale_step_times(step: Mapping[str, Any], width: float = 150.0) -> dict[str, float | None]:
@@ -101,7 +107,9 @@ TEMPLATES.filters.update(
     number=format_number,
     bounds=format_bounds,
     capitalized=capitalize_first,
-    beijing=format_beijing_time,
+    time=lambda at: format_time(at) if at else "–",
+    offset=format_offset,
+    split_commands=split_commands,
     scaled=scale_step_times,
 )
 TEMPLATES.globals.update(spoken=get_label)

@@ -11,11 +11,12 @@ from typing import Any
 from dr_drills.evidence.journal.event import JSON, Event, EventKind, find_outage_start_event
 
 ReportEntry = dict[str, JSON]
-FIRST_REVISION, RULES_REVISION = 1, 3
+FIRST_REVISION, RULES_REVISION = 1, 4
 """The revisions of the rules that turn a journal into a report. A stored report is verified under its own revision.
 
-Any change to the verdicts, figures or markup for an existing journal needs a new revision, and the earlier ones must
-stay reproducible. Revision 2 adds R19 and leads with the longest outage. Revision 3 adds incident reports.
+Any change to the verdicts or figures for an existing journal needs a new revision, and the earlier ones must stay
+reproducible; wording and markup need none. Revision 2 adds R19 and leads with the longest outage. Revision 3 adds
+incident reports. From revision 4, R08 no longer repeats the failure of another rule.
 """
 DECISION_GATES = frozenset({"two-observers", "by-cluster", "by-person"})
 """Ids of the `gate` events that record who decided on a failover. Other `gate` events record a health check."""

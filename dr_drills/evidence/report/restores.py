@@ -58,6 +58,7 @@ def build_restore_report(
     return {
         "format": REPORT_FORMAT,
         **{name: first.data[name] for name in ("run", "restore", "cloud", "service", "operator", "topology_sha256")},
+        **({"time_zone": first.data["time_zone"]} if "time_zone" in first.data else {}),
         "verdict": str(combine_verdicts(verdict for _, verdict, _ in results)),
         "reasons": [
             {"rule": rule, "verdict": str(verdict), "reason": RULE_DESCRIPTIONS[rule]._asdict(), **message._asdict()}

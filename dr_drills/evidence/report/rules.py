@@ -17,12 +17,14 @@ from dr_drills.evidence.report.flow_rules import evaluate_flow_rules
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.evidence.report.rule_result import RuleResult
 from dr_drills.workloads.attempts import Attempt
-from govcloud.text import Text
+from govcloud.text import Text, join_texts
 from health.verdicts import Verdict, combine_verdicts
 from topology.derived.timings import REQUIRED_OBSERVERS
 
 RESOLUTION_S, RESOLUTION_SHARE = 0.5, 0.02
 """An outage measurement is too coarse if its resolution exceeds both this many seconds and this share of the RTO."""
+ERRORS_ONLY_REVISION = 4
+"""From this revision of the rules, R08 depends only on the errors of the run itself."""
 SECOND_PERSON = "second-person"
 FAST_FAILOVER_RULE, BY_PERSON = "release-lease", "by-person"
 
@@ -102,7 +104,7 @@ def _check_rto(run: VerdictInput) -> RuleResult:
     if run.expect.get("outage") == "none":
         return _check_no_outage(whole)
     if limit is None:
-        return _unknown("the run has no RTO to compare the outage with", "演练未给出中断时间上限")
+        return _unknown("the run has no RTO to compare the outage with", "未给出中断时间上限")
     return _compare_with_rto(whole, run.record.measured.get("early") or (), float(limit))
 
 
@@ -238,11 +240,17 @@ def _check_no_split_brain(run: VerdictInput) -> RuleResult:
 def _check_finished(run: VerdictInput) -> RuleResult:
     ended = run.record.ended
     if ended is None:
-        return _unknown("the run has not ended", "演练尚未结束")
+        return _unknown("the run has not ended", "执行尚未结束")
     claimed = str(ended.data.get("verdict", ""))
-    why: Mapping[str, JSON] = next(iter(ended.data.get("reasons") or ()), {})
-    if claimed == Verdict.PASS:
+    reasons: Sequence[Mapping[str, JSON]] = ended.data.get("reasons") or ()
+    why = next(iter(reasons), {})
+    # The other reasons are results of the verdict rules, which report them themselves.
+    errors = [Text(one["en"], one["zh"]) for one in reasons if not str(one.get("rule")).startswith("R")]
+    is_explained = bool(reasons) and run.record.revision >= ERRORS_ONLY_REVISION
+    if claimed == Verdict.PASS or (is_explained and not errors):
         return _passed("all phases completed", "已执行到最后阶段")
+    if is_explained:
+        return RuleResult(Verdict.UNKNOWN, join_texts(*errors))
     verdict = Verdict.FAIL if claimed == Verdict.FAIL else Verdict.UNKNOWN
     return _build_result(verdict, f"ended as {claimed}: {why.get('en', '')}", f"以“{claimed}”结束：{why.get('zh', '')}")
 
@@ -377,7 +385,7 @@ VERDICT_RULES: tuple[VerdictRule, ...] = (
         Text("Two sites never acknowledged writes at once (no split-brain).", "从未有两个中心同时确认写入（无脑裂）。"),
         _check_no_split_brain,
     ),
-    VerdictRule("R08", Text("The run finished.", "演练执行到结束。"), _check_finished),
+    VerdictRule("R08", Text("The run finished without an error.", "执行完毕且没有错误。"), _check_finished),
     VerdictRule("R09", Text("Every step was verified as done.", "每个步骤均被证实完成。"), _check_steps_done),
     VerdictRule(
         "R10",

@@ -7,6 +7,7 @@ from typing import Any
 
 from dr_drills.evidence import phases
 from govcloud.text import Text
+from govcloud.times import format_time
 from topology.derived.protection import ProtectionState
 from topology.language import labels
 
@@ -19,7 +20,7 @@ ANSWERS: dict[str, Text] = {
     "unknown": Text("unknown", "未知"),
 }
 KINDS: dict[str, Text] = {
-    "run-began": Text("run started", "演练开始"),
+    "run-began": Text("run started", "执行开始"),
     "gate": Text("gate", "门禁"),
     "phase-began": Text("phase started", "阶段开始"),
     "phase-ended": Text("phase ended", "阶段结束"),
@@ -34,7 +35,7 @@ KINDS: dict[str, Text] = {
     "healed": Text("fault healed", "故障已撤除"),
     "hosts-read": Text("read the hosts' own records", "读取主机自身的记录"),
     "measured": Text("measured", "测量"),
-    "run-ended": Text("run ended", "演练结束"),
+    "run-ended": Text("run ended", "执行结束"),
     "torn-tail": Text("incomplete line removed", "截去残缺行"),
     "resumed": Text("resumed", "继续执行"),
     "store-lost": Text("etcd unreachable; journal kept locally", "etcd 不可达，日志仅写入本地"),
@@ -142,7 +143,8 @@ CHANGES = {
 
 def change(entry: Mapping[str, Any]) -> Text:
     """Describe one change that a restore or an action on a data flow makes to the live data."""
-    parts = [[text.format_map(entry) for text in CHANGES[entry["action"]]]]
+    values = {**entry, "until": format_time(entry["until"])} if "until" in entry else entry
+    parts = [[text.format_map(values) for text in CHANGES[entry["action"]]]]
     parts += [[text.format(entry[key]) for text in figure] for key, figure in FLOW_FIGURES.items() if key in entry]
     return Text(*map("".join, zip(*parts, strict=True)))
 

@@ -15,6 +15,7 @@ from dr_drills.evidence.journal.head_archive import HeadArchive
 from dr_drills.evidence.journal.head_replicator import put_head
 from dr_drills.evidence.journal.heads import read_head
 from dr_drills.evidence.journal.local import JOURNAL
+from tests.dr_drills.city import QUANZHOU
 from tests.dr_drills.evidence.report.folders import good_run
 from tests.dr_drills.evidence.report.runs import measured
 
@@ -98,3 +99,9 @@ def test_verify_reads_the_head_from_a_folder(run: Path, tmp_path: Path) -> None:
     assert put_head(HeadArchive(f"file://{tmp_path}/mail", "quanzhou"), head) is None
     assert run_cli(cli.app, [*argv, f"file://{tmp_path}/mail"]) == 0
     assert run_cli(cli.app, [*argv, "mail"]) == 2
+
+
+def test_history_shows_times_in_the_clouds_zone(run: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The drill began at 02:00 UTC."""
+    assert run_cli(cli.app, ["drill", "history", str(QUANZHOU)]) == 0
+    assert "2026-11-22 10:00:00 UTC+08:00" in capsys.readouterr().out

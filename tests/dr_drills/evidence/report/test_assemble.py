@@ -290,3 +290,19 @@ def test_overall_outage_is_that_of_the_worst_client() -> None:
 
 def _earlier(event: Event, seconds: float) -> Event:
     return replace(event, clock_s=event.clock_s - seconds)
+
+
+@pytest.mark.parametrize(
+    ("revision", "rule", "expected"), [(4, "R02", None), (4, "D01", "unknown"), (3, "R02", "fail")]
+)
+def test_missed_objective_does_not_make_a_finished_run_unfinished(
+    revision: int, rule: str, expected: str | None
+) -> None:
+    """An error of the run does count, and a report of an earlier revision keeps its result."""
+    run = Builder(list(site_lost({"ledger": {**measured()["ledger"], "lost": 3}})[:-1]))
+    run.at(113.0, EventKind.RUN_ENDED, verdict="fail", reasons=[{"rule": rule, "en": "why", "zh": "原因"}])
+
+    document = build_drill_report(run.events, (), attempts(), revision=revision)
+
+    not_passed = {row["rule"]: row["verdict"] for row in document["reasons"] if row["verdict"] != "pass"}
+    assert (document["verdict"], not_passed["R02"], not_passed.get("R08")) == ("fail", "fail", expected)

@@ -20,6 +20,7 @@ from dr_drills.evidence.report.page import compute_style_hash, render_report_htm
 from dr_drills.evidence.report.words import PHASES
 from dr_drills.workloads.attempts import ClientKind
 from tests.browser import find_browser
+from tests.dr_drills.evidence.report import incidents
 from tests.dr_drills.evidence.report.runs import FAULT, SITES, attempts, measured, site_lost, without
 
 NASTY = "</style><script>alert(1)</script><img src=x onerror=alert(1)>\"'{{ 7*7 }}"
@@ -183,3 +184,14 @@ def drawn_by_a_browser(folder: Path, text: str, size: str) -> tuple[str, Path]:
 
 def _with_target(event: Any, target: dict[str, str]) -> Any:
     return replace(event, data={**event.data, **FAULT, "target": target})
+
+
+@pytest.mark.parametrize("count", [3, None])
+def test_incident_page_has_one_time_zone_and_never_says_drill(count: int | None) -> None:
+    """That holds for its sentences, decisions and event log, whether or not the run has ended."""
+    document = build_drill_report(incidents.build_failover()[:count])
+    shown = render_report_html({**document, "time_zone": "Asia/Shanghai"})
+
+    assert set(re.findall(r"UTC[+\d:]*", shown)) == {"UTC+08:00"}
+    assert set(re.findall(r"(?<![\d:])(\d\d):\d\d:\d\d", shown)) == {"09", "10"}
+    assert not re.search("演练|`", shown)

@@ -44,7 +44,7 @@ def verify(run: Path) -> tuple[int, dict[str, Any]]:
 
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_untouched_report_is_intact_and_differences_are_listed_apart(sample: str, tmp_path: Path) -> None:
-    """If this fails after a change to the reports, that change needs a new RULES_REVISION."""
+    """If this fails after a change to verdicts or figures, that change needs a new RULES_REVISION."""
     code, document = verify(unpack(sample, tmp_path))
 
     assert (code, document["findings"]) == (0, [])
@@ -60,7 +60,7 @@ def test_untouched_report_is_intact_and_differences_are_listed_apart(sample: str
     [
         ("report.json", r'("ledger": \{[^}]*"lost": )0', r"\g<1>1", "ledger.lost"),
         ("report.json", '"verdict": "pass"', '"verdict": "fail"', "verdict"),
-        ("report.html", 'class="big">', 'class="big">1', "line"),
+        ("report.html", 'class="big">', 'class="big">1', "report.html"),
         ("attempts.jsonl", '"acknowledged"', '"refused"', "attempts.jsonl"),
     ],
     ids=["lost rows", "verdict", "figure on the page", "attempts"],
