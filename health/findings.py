@@ -59,6 +59,15 @@ class ReplicatedView(Protocol):
     def list_replicas(self) -> Iterator[Replica]: ...
 
 
+@runtime_checkable
+class SynchronousView(Protocol):
+    """The status view of a database whose commits can wait for a standby."""
+
+    @property
+    def blocked_primary(self) -> str:
+        """Return the primary whose commits wait for a standby that is not there, or ""."""
+
+
 class HealthFinding(NamedTuple):
     """A problem that a health rule found. `where` is a host or site, or empty if it concerns the whole service."""
 

@@ -36,6 +36,15 @@ def run_dashboard(govcloud: Govcloud, *words: str | Path) -> Iterator[tuple[str,
     assert (ended.code, ended.err) == (0, "")
 
 
+def list_overflowing(page: Page) -> list[str]:
+    """Return the first elements beyond the right edge if the whole page scrolls sideways, and otherwise nothing."""
+    return page.evaluate("""() => {
+      const {scrollWidth, clientWidth} = document.documentElement;
+      const wide = [...document.querySelectorAll('*')].filter(one => one.getBoundingClientRect().right > clientWidth);
+      return scrollWidth > clientWidth ? ['html', ...wide.slice(0, 5).map(one => one.outerHTML.slice(0, 80))] : [];
+    }""")
+
+
 @contextmanager
 def open_page(url: str) -> Iterator[Page]:
     """Yield the page, which must raise no script error and load nothing from elsewhere."""

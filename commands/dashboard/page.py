@@ -4,27 +4,31 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
+from commands.dashboard.focus import choose_focus, list_real_failovers
 from commands.dashboard.outage_rows import format_span, group_outages
 from commands.drill.events import format_event, format_incident_event
 from commands.pages import load_page_templates
 from commands.status.summary import APPLICATION_LABELS, HEALTH_LABELS, sort_applications, summarize_status
 from govcloud.text import Text
-from topology.language.time_zones import to_local_time
+from govcloud.times import localize_times
+from topology.language.labels import VERDICTS
+from topology.language.time_zones import get_cloud_zone, to_local_time
 
 if TYPE_CHECKING:
     from dr_drills.evidence.report.site_map import SiteMap
     from health.findings import Replica
     from health.status.cloud import CloudStatus
     from health.status.report import EvaluatedApplication, HealthReport
+    from operations.live.failovers import Failover
+    from operations.live.history import PastRun
     from operations.live.monitor import CloudMonitor
-    from operations.live.outages import Outage
     from operations.live.progress import RunProgress
     from topology.model import Cloud
 
@@ -35,17 +39,22 @@ ROLE_LABELS = {
     "down": Text("down", "中断"),
     "unknown": Text("no answer", "无应答"),
 }
+FAILOVER_TITLES = {True: Text("Automatic failover", "自动故障切换"), False: Text("Change of primary", "主库变更")}
 _MAP_STATES = {"pass": "well", "fail": "lost", "unknown": "unmeasured"}
 
 
 def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
-    """Return the page in one language, with only the applications and past runs that contain `search`."""
+    """Return the page in one language, with only the applications and past runs that match `search`."""
     from dr_drills.evidence.report import incident_text, site_map, timeline, words
+    from health.stalls import STALL_CAUSES
+    from operations.live.outages import APPLICATION
 
     cloud, status, history = monitor.target.workspace.cloud, monitor.status.value, monitor.history.value
-    wanted, runs = search.strip().casefold(), history.runs.values() if history else ()
-    progress, outages = _choose_focus(next(iter(monitor.progress.value or ()), None), monitor.tracker.outages)
-    now = datetime.now(UTC)
+    wanted, now = search.casefold().split(), datetime.now(UTC)
+    failovers = list_real_failovers(monitor)
+    progress, outages, recent_failovers, other_sites = choose_focus(monitor, failovers, now)
+    entries: list[PastRun | Failover] = [*(history.runs.values() if history else ()), *failovers]
+    found = (one for one in entries if not wanted or _has_words(_list_entry_words(cloud, one), wanted))
     context = {
         "lang": lang,
         "search": search,
@@ -61,7 +70,13 @@ def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
         "saved_writes": monitor.saved_writes,
         "progress": progress,
         "rehearsals": history.rehearsals if history else None,
-        "runs": [run for run in runs if wanted in " ".join((run.name, *run.title)).casefold()],
+        "history": sorted(found, key=lambda one: one.at, reverse=True),
+        "failovers": recent_failovers,
+        "failover_titles": FAILOVER_TITLES,
+        "stall_causes": STALL_CAUSES,
+        "other_sites": other_sites,
+        "returning_sites": monitor.returning_sites.outdated,
+        "down": {one.name for one in monitor.tracker.outages if one.is_confirmed and one.kind == APPLICATION},
         "labels": HEALTH_LABELS | APPLICATION_LABELS,
         "roles": ROLE_LABELS,
         "words": words,
@@ -73,29 +88,38 @@ def render_dashboard(monitor: CloudMonitor, lang: str, search: str) -> str:
         "format_span": format_span,
     }
     if status:
-        summary, saved_rules = (
-            summarize_status(status, monitor.path),
-            {one.finding.rule for one in monitor.saved_writes},
-        )
-        problems = [one for one in summary.problems if one.rule not in saved_rules]
+        summary = summarize_status(status, monitor.path)
+        saved_rules = {one.finding.rule for one in monitor.saved_writes}
+        outdated = {f"{site} API" for site in monitor.returning_sites.outdated}
+        problems = [one for one in summary.problems if one.rule not in saved_rules and one.subject not in outdated]
         context |= {"summary": summary, "problems": problems, **_describe_status(cloud, status, wanted)}
     if progress:
         context |= _describe_progress(progress)
-    return load_page_templates().get_template("dashboard.html").render(context)
+    page = load_page_templates().get_template("dashboard.html").render(context)
+    return localize_times(page, lambda: get_cloud_zone(cloud))
 
 
-def _choose_focus(
-    progress: RunProgress | None, outages: Sequence[Outage]
-) -> tuple[RunProgress | None, Sequence[Outage]]:
-    """Return the run and the outages to show, without a run that is over or the outages that a drill is causing."""
-    if progress is None or not outages:
-        return progress, outages
-    run, record = progress.run, progress.run.record
-    if run.is_running and not run.is_incident and record.fault_t is not None:
-        disrupted_at = datetime.fromisoformat(record.events[0].at) + timedelta(seconds=record.fault_t)
-        return progress, [one for one in outages if one.since < disrupted_at]
-    is_attempt = run.is_incident and run.last_event_at >= min(one.served_at or one.since for one in outages)
-    return progress if run.is_open or is_attempt else None, outages
+def _has_words(texts: Iterable[str], wanted: Sequence[str]) -> bool:
+    text = " ".join(texts).casefold()
+    return all(word in text for word in wanted)
+
+
+def _list_entry_words(cloud: Cloud, entry: PastRun | Failover) -> Iterator[str]:
+    """Yield what the search finds an entry of the history by, in both languages."""
+    from operations.live.failovers import Failover
+
+    at = to_local_time(cloud, entry.at)
+    yield f"{at:%Y-%m-%d %H:%M %Y/%m/%d} {at.year}年{at.month}月{at.day}日"
+    if isinstance(entry, Failover):
+        places: Sequence[str] = (entry.source, entry.target)
+        yield from (entry.service, *FAILOVER_TITLES[entry.is_automatic])
+    else:
+        places = entry.targets
+        yield from (entry.name, *entry.title, *VERDICTS.get(entry.verdict, ()))
+    yield from places
+    for name, site in cloud.sites.items():
+        if any(f"-{name}-" in f"-{place}-" for place in places):  # a host or link has its site in its name
+            yield from site.title.to_text(name)
 
 
 def _list_notices(monitor: CloudMonitor) -> Iterator[Text]:
@@ -108,17 +132,18 @@ def _list_notices(monitor: CloudMonitor) -> Iterator[Text]:
         ),
         (monitor.progress.error or monitor.history.error, Text("The journals cannot be read", "无法读取日志")),
         (monitor.other_runs.error, Text("Runs on other machines may be missing", "可能缺少其他机器上的执行记录")),
+        (monitor.agent_records.error, Text("Automatic failovers may be missing", "可能缺少自动切换记录")),
     ):
         if error:
             yield Text(f"{consequence.en}: {error.en}", f"{consequence.zh}：{error.zh}")
 
 
-def _describe_status(cloud: Cloud, status: CloudStatus, wanted: str) -> dict[str, Any]:
+def _describe_status(cloud: Cloud, status: CloudStatus, wanted: Sequence[str]) -> dict[str, Any]:
     applications = sort_applications(status)
     return {
         "map": _build_map(cloud, status),
         "replicated": _group_replicas(status.services) if status.services else {},
-        "applications": [one for one in applications if not wanted or wanted in _build_search_text(cloud, one)],
+        "applications": [one for one in applications if not wanted or _has_words(_list_words(cloud, one), wanted)],
         "protection_counts": Counter(one.view.protection.state for one in applications),
     }
 
@@ -135,11 +160,11 @@ def _group_replicas(health: HealthReport) -> dict[tuple[str, str], dict[str, lis
     return services
 
 
-def _build_search_text(cloud: Cloud, one: EvaluatedApplication) -> str:
+def _list_words(cloud: Cloud, one: EvaluatedApplication) -> tuple[str, ...]:
     application = one.view.protection.application
     department = cloud.departments.get(application.department)
     owner = department.title.to_text("") if department else ()
-    return " ".join((application.current_name, *application.title, *owner)).casefold()
+    return (application.current_name, *application.title, *owner)
 
 
 def _build_map(cloud: Cloud, status: CloudStatus) -> SiteMap:
@@ -170,6 +195,7 @@ def _build_map(cloud: Cloud, status: CloudStatus) -> SiteMap:
 
 
 def _describe_progress(progress: RunProgress) -> dict[str, Any]:
+    from dr_drills.evidence.journal.event import EventKind
     from dr_drills.evidence.report.incident import build_incident
     from dr_drills.evidence.report.timeline import build_timeline_panels
 
@@ -188,4 +214,6 @@ def _describe_progress(progress: RunProgress) -> dict[str, Any]:
     describe = format_incident_event if progress.run.is_incident else format_event
     events = (one for one in reversed(record.events) if one.kind not in {"phase-began", "phase-ended", "gate"})
     latest = list(islice(((one, text) for one in events if (text := describe(one))), 3))
-    return {"panel": panel, "incident": build_incident(record), "latest_events": latest[::-1]}
+    # No test client ran between an interruption and the resume, so their outage would be too short.
+    is_watched = progress.run.is_running and record.find_last(EventKind.RESUMED) is None
+    return {"panel": panel, "is_watched": is_watched, "incident": build_incident(record), "latest_events": latest[::-1]}

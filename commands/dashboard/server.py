@@ -18,6 +18,7 @@ from starlette.routing import Mount, Route
 
 from commands.dashboard.access import DashboardAccess
 from commands.dashboard.page import render_dashboard
+from commands.dashboard.report_pages import render_verified_report
 from commands.pages import load_page_templates
 from govcloud.console import Console
 from govcloud.text import Text
@@ -34,7 +35,7 @@ HEADERS = {
     "X-Content-Type-Options": "nosniff",
 }
 REPORT_POLICY = "sandbox; default-src 'none'; style-src 'unsafe-inline'"
-"""A report is a file that someone may have edited, so it gets no script and no access to this origin."""
+"""A report needs no script and no access to this origin."""
 
 
 def create_application(monitor: CloudMonitor, access: DashboardAccess, lang: str) -> Starlette:
@@ -44,13 +45,16 @@ def create_application(monitor: CloudMonitor, access: DashboardAccess, lang: str
 
     async def send_page(request: Request) -> Response:
         language, search = request.query_params.get("lang", lang), request.query_params.get("q", "")
-        return HTMLResponse(render("zh" if language == "zh" else "en", search, time.monotonic() // RENDER_INTERVAL_S))
+        return HTMLResponse(
+            render("zh" if language.lower().startswith("zh") else "en", search, time.monotonic() // RENDER_INTERVAL_S)
+        )
 
     def send_report(request: Request) -> Response:
         run = monitor.history.value.runs.get(request.path_params["run"]) if monitor.history.value else None
-        with suppress(OSError):
-            if run and run.page:
-                return HTMLResponse(run.page.read_bytes(), headers={POLICY: REPORT_POLICY})
+        if run and run.folder:
+            heads = monitor.journals.list_remote_heads(run.name)
+            page, status = render_verified_report(monitor.target.workspace.cloud, run.folder, heads)
+            return HTMLResponse(page.encode(errors="replace"), status, {POLICY: REPORT_POLICY})
         return PlainTextResponse("This machine has no such report. 本机没有该报告。", 404)
 
     async def guard(request: Request, call_next: RequestResponseEndpoint) -> Response:

@@ -154,7 +154,6 @@ def _check_single_primary(view: DatabaseView) -> Iterator[HealthFinding]:
 
 
 def _check_sync_standby(view: DatabaseView) -> Iterator[HealthFinding]:
-    waiting = [host for host, reading in view.primaries.items() if reading.standbys]
     if view.requires_sync and view.leaders and view.partners:
         names = ", ".join(view.partners)
         yield failed(
@@ -163,10 +162,10 @@ def _check_sync_standby(view: DatabaseView) -> Iterator[HealthFinding]:
             + ALONE_HINT.en,
             f"另一生产中心没有同步备库，提交须等待 {names}，并受其线路影响。{ALONE_HINT.zh}",
         )
-    elif waiting and not view.synchronous and not view.partners:
-        names = view.primaries[waiting[0]].standbys
+    elif view.blocked_primary:
+        names = view.primaries[view.blocked_primary].standbys
         yield failed(
-            waiting[0],
+            view.blocked_primary,
             f"commits are blocked: they wait for a second site ({names}), which is not streaming. {ALONE_HINT.en}",
             f"提交已阻塞：须等待第二个中心（{names}），但其未在复制。{ALONE_HINT.zh}",
         )

@@ -102,6 +102,11 @@ class DatabaseView:
         return {host: reading for host in hosts if isinstance(reading := self.servers.get(host), PostgresReading)}
 
     @property
+    def blocked_primary(self) -> str:
+        waiting = (host for host, reading in self.primaries.items() if reading.standbys)
+        return "" if self.synchronous or self.partners else next(waiting, "")
+
+    @property
     def versions(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(version for member in self.members for version in member.versions))
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -13,29 +12,40 @@ from dr_drills.coverage.load import list_all_rehearsals
 from dr_drills.coverage.rehearsals import Rehearsal
 from dr_drills.evidence.isolated_failovers import ISOLATED_FAILOVERS_FOLDER, read_isolated_failovers
 from dr_drills.evidence.journal.event import Event, EventKind
-from dr_drills.evidence.report.files import REPORT_HTML, REPORT_JSON
+from dr_drills.evidence.journal.file import HEAD
+from dr_drills.evidence.journal.heads import read_head
+from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.evidence.journal.verify import read_intact_prefix, verify_journal
+from dr_drills.evidence.report.files import REPORT_JSON
 from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER
 from dr_drills.evidence.report.incident import build_incident
+from dr_drills.evidence.report.restores import build_restore_report
 from dr_drills.evidence.report.words import FLOW_RUNS, RESTORES
+from govcloud.errors import GovcloudError
 from govcloud.home import StateDirectory
 from govcloud.text import Text
 from health.status.cloud import StatusTarget
 from operations.live.journals import FollowedRun
 
+_DAMAGED = Text("the journal was altered after it was written", "日志在写入后被改动过")
+
 
 class PastRun(NamedTuple):
-    """A finished drill, recovery, restore or test failover. `page` is its HTML report, if this machine has one.
+    """A finished drill, recovery, restore or test failover. `folder` has its evidence, if it has a report here.
 
     A recovery has `incident` instead of `measured`, because its test clients began only after the failure.
     """
 
     name: str
     title: Text
-    began: datetime
+    at: datetime
     verdict: str
-    page: Path | None = None
+    folder: Path | None = None
     measured: Event | None = None
     incident: dict[str, Any] | None = None
+    is_drill: bool = False
+    targets: tuple[str, ...] = ()
+    reasons: Sequence[Mapping[str, str]] = ()
 
 
 class RunHistory(NamedTuple):
@@ -53,13 +63,15 @@ class HistoryReader:
         self._history = RunHistory({}, {})
 
     def read(self, target: StatusTarget, runs: Sequence[FollowedRun]) -> RunHistory:
-        home, ended = target.workspace.home, [run for run in runs if run.record.ended]
+        home, ended = target.workspace.home, [run for run in runs if run.record.ended or run.is_damaged]
         folders = (DRILLS_FOLDER, RESTORES_FOLDER, ISOLATED_FAILOVERS_FOLDER)
         reports = [file.stat().st_mtime_ns for name in folders for file in (home.folder / name).glob("*/report.*")]
         version = target.workspace.digest, [run.record.events[-1].digest for run in ended], reports
         if version != self._version:
-            past = sorted((*map(_describe_drill, ended), *_list_other_runs(home)), key=lambda run: run.began)
-            found = list_all_rehearsals(target.workspace.cloud, home, (run.record.events for run in ended))
+            past = sorted((*map(_describe_drill, ended), *_list_other_runs(home)), key=lambda run: run.at)
+            found = list_all_rehearsals(
+                target.workspace.cloud, home, (run.record.events for run in ended if run.record.ended)
+            )
             rehearsals = sorted((one for one in found if one.subject.kind == "application"), key=lambda one: one.at)
             by_application = {one.subject.name: one for one in rehearsals}
             self._version, self._history = version, RunHistory({one.name: one for one in past[::-1]}, by_application)
@@ -68,22 +80,38 @@ class HistoryReader:
 
 def _describe_drill(run: FollowedRun) -> PastRun:
     record = run.record
-    verdict = record.ended.data.get("verdict", "unknown") if record.ended else "unknown"
+    result: Mapping[str, Any] = record.ended.data if record.ended else {"reasons": [_DAMAGED._asdict()]}
     began, incident = datetime.fromisoformat(record.events[0].at), build_incident(record)
-    measured = None if incident else record.find_last(EventKind.MEASURED)
-    return PastRun(run.name, run.title, began, verdict, run.folder and _find_page(run.folder), measured, incident)
+    sites = (site for one in incident["runs"] for site in (*one["lost"], one["to"]) if site) if incident else ()
+    return PastRun(
+        run.name,
+        run.title,
+        began,
+        result.get("verdict", "unknown"),
+        run.folder,
+        None if incident else record.find_last(EventKind.MEASURED),
+        incident,
+        run.is_drill,
+        tuple(dict.fromkeys((*run.targets, *sites))),
+        result.get("reasons") or (),
+    )
 
 
 def _list_other_runs(home: StateDirectory) -> Iterator[PastRun]:
     for test in read_isolated_failovers(home):
-        yield PastRun(test.run, Text("Isolated test failover", "隔离切换测试"), test.began, test.verdict)
+        title = Text("Drill: isolated test failover", "演练：隔离切换测试")
+        yield PastRun(test.run, title, test.began, test.verdict, targets=(test.site,))
     for file in (home.folder / RESTORES_FOLDER).glob(f"*/{REPORT_JSON}"):
-        with suppress(OSError, ValueError, KeyError, TypeError):  # one damaged report must not hide the others
-            report = json.loads(file.read_bytes())
-            title = Text(*(f"{words} · {report['service']}" for words in (RESTORES | FLOW_RUNS)[report["restore"]]))
-            began = datetime.fromisoformat(report["began"]).astimezone(UTC)
-            yield PastRun(file.parent.name, title, began, str(report["verdict"]), _find_page(file.parent))
+        with suppress(OSError, ValueError, LookupError, TypeError, GovcloudError):  # one must not hide the others
+            yield _describe_restore(file.parent)
 
 
-def _find_page(folder: Path) -> Path | None:
-    return page if (page := folder / REPORT_HTML).is_file() else None
+def _describe_restore(folder: Path) -> PastRun:
+    """Take the verdict from the journal, because report.json may have been edited."""
+    raw = (folder / JOURNAL).read_bytes()
+    report = build_restore_report(read_intact_prefix(raw), verify_journal(raw, read_head(folder / HEAD)), ())
+    title = Text(*(f"{words} · {report['service']}" for words in (RESTORES | FLOW_RUNS)[report["restore"]]))
+    reasons = [one for one in report["reasons"] if one["verdict"] != "pass"]
+    return PastRun(
+        folder.name, title, datetime.fromisoformat(report["began"]), report["verdict"], folder, reasons=reasons
+    )

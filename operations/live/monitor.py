@@ -14,15 +14,18 @@ from threading import Event
 from govcloud.adaptive_poller import AdaptivePoller
 from govcloud.console import WATCH_SECONDS
 from health.probes.http_client import ProbeClient
+from health.probes.proxy import read_proxy
 from health.probing import probe_fleet
 from health.readings import Readings
 from health.service_checks import load_service_checks
 from health.status.cloud import CloudStatus, StatusTarget, load_status_target
+from operations.live.failovers import FAILOVERS_FILE, FailoverLog
 from operations.live.history import HistoryReader
-from operations.live.journals import JournalFollower
+from operations.live.journals import AgentRecordReader, FollowedRun, JournalFollower
 from operations.live.outages import OutageTracker, list_availability
 from operations.live.poller import Poller
-from operations.live.progress import ProgressReader
+from operations.live.progress import ProgressReader, RunProgress
+from operations.live.returning_sites import ReturningSites
 from operations.live.saved_writes import SavedWrites, update_saved_writes
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, cloud_budget
 from stacks.rollout.status import StatusReport, workspace_status
@@ -48,20 +51,26 @@ class CloudMonitor:
         self._role_caller = AdaptivePoller(ROLE_TIMEOUT_S)
         self.tracker = OutageTracker()
         self.saved_writes: tuple[SavedWrites, ...] = ()
-        journals, progress, history = JournalFollower(), ProgressReader(), HistoryReader()
+        self.failover_log = FailoverLog(self.target.workspace.home.folder / FAILOVERS_FILE)
+        self.returning_sites = ReturningSites()
+        self.runs: list[FollowedRun] = []
+        self.journals = journals = JournalFollower()
+        self._progress_reader, history, agents = ProgressReader(), HistoryReader(), AgentRecordReader()
+        self.agent_records = Poller(lambda: self.failover_log.add_records(agents.read(self.target)), WATCH_SECONDS)
         self.topology = Poller(self._reload_target, SLOW_INTERVAL_S)
         self.sites = Poller(self._query_sites, SLOW_INTERVAL_S)
         self.probes = Poller(self._probe_everything, WATCH_SECONDS)
         self.status = Poller(self._evaluate_with_current_roles, LIVE_INTERVAL_S)
         self.other_runs = Poller(lambda: journals.read_etcd(self.target), ETCD_INTERVAL_S)
-        self.progress = Poller(lambda: progress.read(journals.list_runs(self.target)), LIVE_INTERVAL_S)
+        self.progress = Poller(self._read_progress, LIVE_INTERVAL_S)
         self.history = Poller(lambda: history.read(self.target, journals.list_runs(self.target)), WATCH_SECONDS)
 
     @contextmanager
     def run(self) -> Iterator[None]:
         """Poll until the block ends."""
         stop = Event()
-        for one in (self.topology, self.sites, self.probes, self.status, self.other_runs, self.progress, self.history):
+        health = (self.topology, self.sites, self.probes, self.status)
+        for one in (*health, self.other_runs, self.agent_records, self.progress, self.history):
             one.start(stop)
         try:
             yield
@@ -87,7 +96,14 @@ class CloudMonitor:
 
     def _query_sites(self) -> StatusReport:
         gc.collect()  # the SDK's earlier connections are in reference cycles, and keep their sockets until collected
-        return workspace_status(self.target.workspace)
+        report = workspace_status(self.target.workspace)
+        # The return of a site must show soon.
+        self.sites.interval_s = WATCH_SECONDS if report.exit_code else SLOW_INTERVAL_S
+        return report
+
+    def _read_progress(self) -> tuple[RunProgress, ...]:
+        self.runs = self.journals.list_runs(self.target)
+        return self._progress_reader.read([run for run in self.runs if not run.is_damaged])
 
     def _probe_everything(self) -> tuple[StatusTarget, Readings]:
         target = self.target
@@ -97,19 +113,22 @@ class CloudMonitor:
         if self.probes.value is None or self.sites.value is None:
             return None
         began = datetime.now(UTC) - timedelta(seconds=self.probes.age_s)
-        roles = self._probe_roles(self.probes.value[0])
+        roles_began, roles = datetime.now(UTC), self._probe_roles(self.probes.value[0])
+        ages_s = self.probes.age_s, self.sites.age_s
         target, readings = self.probes.value
         newer = {reader: {**readings.of(reader), **results} for reader, results in roles.responses.items()}
         readings = replace(readings, responses={**readings.responses, **newer})
         status = target.evaluate(self.sites.value, readings)
         if target.fleet and status.services:
             self.tracker.record(list_availability(target.fleet, readings, status.services), began, datetime.now(UTC))
+            self.failover_log.observe(status.services, roles_began, datetime.now(UTC))
+            self.returning_sites.record(status, roles, *ages_s)
             self.saved_writes = update_saved_writes(self.saved_writes, status.services)
         return status
 
     def _probe_roles(self, target: StatusTarget) -> Readings:
         if target.fleet is None:
             return Readings()
-        readers = [kind.role_reader for kind in load_service_checks() if kind.role_reader]
+        readers = [read_proxy, *(kind.role_reader for kind in load_service_checks() if kind.role_reader)]
         with closing(ProbeClient(target.keys, ROLE_TIMEOUT_S, ROLE_CONNECT_TIMEOUT_S)) as client:
             return probe_fleet(target.fleet, client, ROLE_TIMEOUT_S, self._role_caller, readers)

@@ -8,8 +8,9 @@ from typing import NamedTuple
 
 from govcloud.parallel import Unknown
 from govcloud.text import NOTHING, Text
-from health.findings import ReplicatedView
+from health.findings import ReplicatedView, SynchronousView
 from health.kinds.app import ApplicationView
+from health.kinds.dns import ProxyView
 from health.probes.exporter import read_host
 from health.readings import Readings
 from health.service_checks import load_service_checks
@@ -24,6 +25,7 @@ _DATABASE_REASONS = {
     False: Text("no server is primary", "没有主库"),
     None: Text("no server that answers is primary", "已应答的服务器中没有主库"),
 }
+_BLOCKED = Text("commits wait for a second site, which is not streaming", "提交须等待第二个中心，但其未在复制")
 _INSTANCE_REASONS = {
     False: Text("no instance is ready", "没有就绪的实例"),
     None: Text("no instance that answers is ready", "已应答的实例均未就绪"),
@@ -88,17 +90,44 @@ class OutageTracker:
 
 def list_availability(fleet: Fleet, readings: Readings, health: HealthReport) -> Iterator[Availability]:
     """Yield whether each database and application is served, by the same facts that `status` judges."""
-    stalls = _find_stalled_primaries(readings, health)
+    stalls, unwritable = _find_stalled_primaries(readings, health), set[str]()
+    proxies = {one.view.name: one.view for one in health.views if isinstance(one.view, ProxyView)}
+    synchronous = (one.view for one in health.views if isinstance(one.view, SynchronousView))
+    blocked = {health.hosts[view.blocked_primary].service for view in synchronous if view.blocked_primary}
     for kind in load_service_checks():
         for name, has_primary in kind.find_primaries(fleet, readings).items():
-            if not has_primary:
+            reason = _explain_missing_route(proxies.get(name), has_primary=has_primary)
+            if reason and has_primary is not False:
+                unwritable.add(name)
+                yield Availability(DATABASE, name, False, reason)
+            elif not has_primary:
                 yield Availability(DATABASE, name, has_primary, _DATABASE_REASONS[has_primary])
+            elif name in blocked:
+                unwritable.add(name)
+                yield Availability(DATABASE, name, False, _BLOCKED)
             elif name in stalls:
                 reason = Text("the primary completes no writes", "主库无法完成写入")
                 yield Availability(DATABASE, name, False, reason, stalls[name])
             else:
                 yield Availability(DATABASE, name, True)
-    yield from _list_application_availability(health)
+    yield from _list_application_availability(health, unwritable)
+
+
+def _explain_missing_route(view: ProxyView | None, *, has_primary: bool | None) -> Text | None:
+    """Return the reason if the proxies show that clients cannot write, whatever a silent server may be doing.
+
+    A silent proxy may still route. So all must answer if a primary runs, and otherwise a majority: a primary that only
+    a minority of the sites can reach loses its lease.
+    """
+    if view is None or view.targets:
+        return None
+    total = len(view.write_backends)
+    count = sum(not isinstance(one, Unknown) or one.is_refused for one in view.write_backends.values())
+    if count < total if has_primary else 2 * count <= total:
+        return None
+    return Text(
+        f"{count} of {total} proxies have no server for writes", f"{total} 个代理中 {count} 个没有可写入的服务器"
+    )
 
 
 def _find_stalled_primaries(readings: Readings, health: HealthReport) -> Mapping[str, float]:
@@ -113,13 +142,14 @@ def _find_stalled_primaries(readings: Readings, health: HealthReport) -> Mapping
     }
 
 
-def _list_application_availability(health: HealthReport) -> Iterator[Availability]:
+def _list_application_availability(health: HealthReport, unwritable: set[str]) -> Iterator[Availability]:
     for service in (one.view for one in health.views if isinstance(one.view, ApplicationView)):
         is_unsure = any(isinstance(one, Unknown) and not one.is_refused for one in service.health.values())
         is_served = True if service.ready_hosts else None if is_unsure else False
         yield Availability(APPLICATION, service.name, is_served, NOTHING if is_served else _INSTANCE_REASONS[is_served])
     for view in (one.view for one in health.applications):
-        needs, is_served = {**view.primaries, **view.other_needs}, view.is_available
+        down = dict.fromkeys(unwritable.intersection(view.primaries), False)
+        needs, is_served = {**view.primaries, **view.other_needs, **down}, False if down else view.is_available
         if not is_served and (names := ", ".join(name for name, state in needs.items() if state is is_served)):
             yield Availability(APPLICATION, view.name, is_served, Text(f"depends on {names}", f"依赖 {names}"))
         elif is_served or not view.instances:  # an application that cannot be probed is judged by its needs alone

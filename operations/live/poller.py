@@ -48,6 +48,6 @@ class Poller(Generic[Value]):
 
     def _repeat(self, stop: Event) -> None:
         while not stop.is_set():
-            due_at = time.monotonic() + self.interval_s
+            began_at = time.monotonic()
             self.refresh()
-            stop.wait(due_at - time.monotonic())
+            stop.wait(began_at + self.interval_s - time.monotonic())

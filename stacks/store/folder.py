@@ -16,7 +16,15 @@ FileIndex = Mapping[str, str]
 """A listing of the state directory: each file's relative path, mapped to its content id (a keyed hash)."""
 FileStamp = tuple[int, int, int]
 LOCAL_ONLY_NAMES = frozenset(
-    {"lock", "waiting.lock", "shared.json", "replaced", "installed-packages.txt", "seen-down.json"}
+    {
+        "lock",
+        "waiting.lock",
+        "shared.json",
+        "replaced",
+        "installed-packages.txt",
+        "seen-down.json",
+        "seen-failovers.json",
+    }
 )
 """Names of files and folders that are never shared, at any depth of the state directory."""
 TEMPORARY_SUFFIXES = (".new", ".tmp")

@@ -30,16 +30,22 @@ def allow_automatic_failover(etcd: EtcdClient) -> None:
 
 def read_failovers(fleet: Fleet, keys: ProbeCredentials) -> list[dict[str, Any]]:
     """Return the automatic failovers of all synchronous clusters, oldest first. Raises NoAnswer."""
+    events = (event for etcd in build_failover_clients(fleet, keys) for event in read_failover_events(etcd))
+    return sorted(events, key=lambda event: str(event["at"]))
+
+
+def build_failover_clients(fleet: Fleet, keys: ProbeCredentials) -> list[EtcdClient]:
+    """Return an etcd client for each synchronous cluster, named after that cluster."""
     clusters = {
         host.patroni.scope: tuple(member.address for member in host.patroni.etcd_members)
         for host in fleet.running(Component.PATRONI)
         if host.patroni.is_synchronous and not host.patroni.is_dr_standby
     }
-    events = (event for scope, members in clusters.items() for event in _read_events(EtcdClient(scope, members, keys)))
-    return sorted(events, key=lambda event: str(event["at"]))
+    return [EtcdClient(scope, members, keys) for scope, members in clusters.items()]
 
 
-def _read_events(etcd: EtcdClient) -> Iterator[dict[str, Any]]:
+def read_failover_events(etcd: EtcdClient) -> Iterator[dict[str, Any]]:
+    """Yield the automatic failovers of one cluster. Raises NoAnswer."""
     for entry in etcd.get_prefix(f"/govcloud/failover/{etcd.name}/events/"):
         try:
             event = dict(json.loads(entry.text))

@@ -16,6 +16,7 @@ class PreparedMonitor(live.CloudMonitor):
     """It polls only when `observe` is called. `probe_count` is how often it has probed."""
 
     probe_count = 0
+    silent_apis = ()
 
     def probe(self, *_):
         self.probe_count += 1
@@ -33,7 +34,7 @@ def monitor(tmp_path, monkeypatch):
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     made = PreparedMonitor(city.QUANZHOU)
     made.target = replace(made.target, fleet=city.everyone())
-    monkeypatch.setattr(live, "workspace_status", lambda _: sites())
+    monkeypatch.setattr(live, "workspace_status", lambda _: sites(*made.silent_apis))
     monkeypatch.setattr(live, "probe_fleet", made.probe)
     monkeypatch.setattr(report, "probe_fleet", made.probe)
     return made

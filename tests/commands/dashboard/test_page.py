@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -15,6 +16,7 @@ from dr_drills.evidence.report.incident import build_incident
 from dr_drills.evidence.report.incident_text import describe_loss, describe_outage
 from dr_drills.evidence.report.record import RunRecord
 from govcloud.locks import hold_cloud_lock
+from govcloud.times import localize_times
 from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
 from tests.dr_drills import city
@@ -172,7 +174,7 @@ def test_recovery_shows_the_users_outage_and_loss_and_not_its_test_clients(monit
         for part in (render_part(monitor, "run-state"), render_part(monitor, "reports")):
             assert "Incident" in part
             assert describe_outage(incident).en in part
-            assert describe_loss(incident).en in part
+            assert localize_times(describe_loss(incident).en, lambda: ZoneInfo("Asia/Shanghai")) in part
         assert "rows lost" not in render_dashboard(monitor, "en", "")
         assert "丢失记录" not in render_dashboard(monitor, "zh", "")
 
@@ -188,7 +190,72 @@ def test_unfinished_recovery_is_shown_with_the_outage_and_does_not_explain_it(mo
         monitor.observe(NO_PRIMARY)
     assert "citizen-db" in render_part(monitor, "outages")
     assert "lin.wei" in render_part(monitor, "outage-action")
-    assert "<code>" not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
+    assert "govcloud recover" not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
 
     monitor.observe(NO_PRIMARY)
-    assert re.findall(r"<code>govcloud (\w+)", render_part(monitor, "run-state")) == ["recover"]
+    assert re.findall(r"<code>govcloud (\w+) ", render_part(monitor, "run-state")) == ["recover"]
+
+
+def test_healed_site_gets_no_advice_from_the_poll_of_its_outage(monitor):
+    """Only the roles, and then the hosts, are probed again. An API that still fails in a new poll does get advice."""
+    monitor.silent_apis = ("anxi",)
+    monitor.observe(city.dark("anxi"))
+    assert "govcloud recover" in render_part(monitor, "verdict")
+    assert monitor.sites.interval_s == monitor.probes.interval_s
+
+    monitor.readings = city.well()
+    monitor.probes.refresh()
+    monitor.status.refresh()
+    assert re.search(r'class="unknown".*anxi', render_part(monitor, "verdict"), re.DOTALL)
+    assert "govcloud" not in render_part(monitor, "verdict")
+    assert "anxi API" not in render_part(monitor, "problems")
+
+    monitor.observe(city.well())
+    assert "govcloud preflight" in render_part(monitor, "verdict")
+
+
+@pytest.mark.parametrize(
+    ("search", "expected"),
+    [
+        ("donghai", ["east"]),
+        ("安溪", ["west"]),
+        ("2026-11-22", ["east"]),
+        ("11月23日", ["west"]),
+        ("DRILL anxi 2026-11", ["west"]),
+        ("donghai 2026-11-23", []),
+    ],
+)
+def test_search_finds_reports_by_site_and_local_date(monitor, monkeypatch, search, expected):
+    """The second drill began at 18:00 UTC, which is the next day in the cloud's zone."""
+    folder = get_drills_directory(monitor.target.workspace.home)
+    write_run(folder / "east", site_lost(), ())
+    monkeypatch.setattr(runs, "START", runs.START + timedelta(hours=16))
+    monkeypatch.setitem(runs.FAULT, "target", {"kind": "site", "name": "anxi"})
+    write_run(folder / "west", site_lost(target={}), ())
+    monitor.observe(city.well())
+
+    assert re.findall(r"reports/(\w+)", render_part(monitor, "reports", search)) == expected
+
+
+def test_planned_switchover_is_not_called_a_drill(monitor):
+    """`drill run` carries out both."""
+    events = site_lost(script=incidents.build_failover()[0].data["script"])
+    write_run(get_drills_directory(monitor.target.workspace.home) / "planned", events, ())
+    monitor.observe(city.well())
+
+    assert "reports/planned" in render_part(monitor, "reports")
+    assert "drill" not in render_part(monitor, "reports").lower()
+
+
+@pytest.mark.parametrize(
+    ("second", "source", "is_real"), [(15, city.PRIMARY, False), (15, city.STANDBY, True), (200, city.PRIMARY, True)]
+)
+def test_recorded_failover_belongs_to_a_drill_only_by_time_and_target(monitor, second, source, is_real):
+    """The drill cut donghai from second 13 and ended at 112. All of it happened before the dashboard started."""
+    write_run(get_drills_directory(monitor.target.workspace.home) / "cut", site_lost(), ())
+    at = (runs.START + timedelta(seconds=second)).isoformat()
+    monitor.failover_log.add_records([{"at": at, "service": "citizen-db", "from": source, "to": "b", "cause": None}])
+    monitor.observe(city.well())
+
+    assert (source in render_part(monitor, "reports")) is is_real
+    assert source not in render_part(monitor, "failovers")

@@ -67,7 +67,7 @@ def test_only_the_reports_of_known_runs_are_served(monitor):
     page, report, *others = send(monitor, "/", "/reports/one", "/reports/%2E%2E", "/reports/one/journal.jsonl")
 
     assert 'href="reports/one"' in page.text
-    assert report.content == (folder / "report.html").read_bytes()
+    assert 'class="stamp pass"' in report.text
     assert "sandbox" in report.headers["Content-Security-Policy"]
     assert [one.status_code for one in others] == [404, 404]
 

@@ -5,10 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from health.probes.application_agent import InstanceReading, InstanceState
 from health.probes.application_instances import read_instance
 from health.probes.exporter import read_host
 from health.probes.patroni import read_patroni
+from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.watches import WriteStall
 from health.status.report import evaluate_health
 from operations.live.outages import DATABASE, Availability, OutageTracker, list_availability
@@ -82,3 +85,32 @@ def test_application_is_down_only_when_all_its_instances_fail():
 
     assert {(one.kind.en, one.is_served) for one in down.values()} == {("application", False)}
     assert list_unserved(city.swapped(read_instance, dict([failed.popitem()]))) == {}
+
+
+@pytest.mark.parametrize(
+    ("primary", "silent_sites", "expected"),
+    [
+        (city.SILENT, (), False),
+        (city.SILENT, ("donghai",), False),
+        (city.SILENT, ("donghai", "anxi"), None),
+        (city.patroni(city.PRIMARY), (), False),
+        (city.patroni(city.PRIMARY), ("anxi",), True),
+    ],
+)
+def test_proxies_without_a_backend_confirm_an_outage_if_enough_of_them_answer(primary, silent_sites, expected):
+    """The DR site alone proves nothing, because the city may only be cut off from it."""
+    readings = city.swapped(read_patroni, {city.PRIMARY: primary}, city.dark(*silent_sites))
+    empty = {host: ProxyReading({}) for host, one in readings.of(read_proxy).items() if isinstance(one, ProxyReading)}
+
+    found = list_unserved(city.swapped(read_proxy, empty, readings)).get("citizen-db")
+
+    assert (found.is_served if found else True) is expected
+
+
+def test_primary_whose_commits_wait_for_a_missing_standby_is_an_outage():
+    """It runs, and the proxies route to it."""
+    found = list_unserved(
+        city.swapped(read_patroni, {city.PRIMARY: city.patroni(city.PRIMARY, followers=())}, city.dark("anxi"))
+    )
+
+    assert found["citizen-db"].is_served is False
