@@ -75,10 +75,13 @@ def test_page_shows_a_site_cut_and_the_new_primary_within_five_seconds(small_cit
         promoted_at = wait_for_promotion(small_city, "records-south-1")
         for sign in SIGNS.values():
             page.wait_for_selector(sign)
+        page.wait_for_selector("#failovers:has-text('records-north-1 → records-south-1')")
         assert list_shown_secrets(small_city, page) == []
     finally:
         injector.heal("cut", "site", "north")
     page.wait_for_selector("#verdict.pass", timeout=1000 * HEALTH_TIMEOUT_S)
+
+    page.wait_for_selector("#reports li:has(.real):has-text('records-north-1 → records-south-1')")
 
     seen = page.evaluate("seen")
     delays = min(at for at in seen["failure"] if at > cut_at) - cut_at, seen["primary"][0] - promoted_at
@@ -95,6 +98,7 @@ def test_page_shows_the_outage_during_a_drill_and_then_its_report(small_city: De
     try:
         drill.wait_for_stderr("injected")
         page.wait_for_selector(OUTAGE, state="attached")
+        page.wait_for_selector("#verdict .drill")
         assert list_shown_secrets(small_city, page) == []
     finally:
         ended = drill.wait(600.0)
