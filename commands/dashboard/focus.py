@@ -1,4 +1,4 @@
-"""Chooses what leads the dashboard: the present outages and failovers, and only then a run that is over."""
+"""Chooses what the dashboard shows first: the present outages and failovers, and only then a run that is over."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from operations.live.progress import RunProgress
 
 RECENT, RECENT_WHILE_DOWN = timedelta(minutes=15), timedelta(days=1)
-"""How long a failover leads the page: the second applies while its old primary is not back."""
+"""How long a failover stays at the top of the page. The second applies while its old primary is not back."""
 
 
 class Focus(NamedTuple):

@@ -15,7 +15,7 @@ FIRST_REVISION, RULES_REVISION = 1, 4
 """The revisions of the rules that turn a journal into a report. A stored report is verified under its own revision.
 
 Any change to the verdicts or figures for an existing journal needs a new revision, and the earlier ones must stay
-reproducible; wording and markup need none. Revision 2 adds R19 and leads with the longest outage. Revision 3 adds
+reproducible; wording and markup need none. Revision 2 adds R19 and shows the longest outage first. Revision 3 adds
 incident reports. From revision 4, R08 no longer repeats the failure of another rule.
 """
 DECISION_GATES = frozenset({"two-observers", "by-cluster", "by-person"})

@@ -16,7 +16,9 @@ DOCUMENT = build_drill_report(site_lost(time_zone="Asia/Kathmandu"), (), attempt
 
 def test_page_with_other_markup_styles_and_wording_has_no_unsupported_fact():
     """Its lines are also in the opposite order."""
-    page = re.sub(r"<style>.*</style>", "<style>p { margin: 77px }</style>", render_report_html(DOCUMENT), flags=re.DOTALL)
+    page = re.sub(
+        r"<style>.*</style>", "<style>p { margin: 77px }</style>", render_report_html(DOCUMENT), flags=re.DOTALL
+    )
     head, _, body = re.sub(r"<svg.*?</svg>", "", page, flags=re.DOTALL).partition("<main>")
     body = "\n".join(reversed(body.replace("td>", "div>").replace("Outage", "Downtime").splitlines()))
 
