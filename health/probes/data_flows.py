@@ -122,7 +122,8 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     "extension-missing": (
         Text("the new database lacks an extension that its owner cannot create", "新数据库缺少其属主无权创建的扩展"),
         Text(
-            "add it to `extensions` of the database's need, and deploy", "请将其加入该数据库需求的 `extensions` 后部署"
+            "if the need's `extensions` accepts it, add it there and deploy; otherwise drop it in the old database",
+            "若该需求的 `extensions` 接受此扩展，请加入后部署；否则请在原数据库中将其删除",
         ),
     ),
     "role-missing": (
@@ -132,8 +133,8 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     "row-security-forced": (
         Text("a table forces row security on its owner, which blocks the copy", "有表对属主强制启用行级安全，无法复制"),
         Text(
-            "run ALTER TABLE ... NO FORCE ROW LEVEL SECURITY until the wave is removed",
-            "请在批次移除之前保持 ALTER TABLE ... NO FORCE ROW LEVEL SECURITY",
+            "move this database with `govcloud app load`, which keeps its row security",
+            "请用 `govcloud app load` 迁移该数据库，其行级安全将得以保留",
         ),
     ),
     "not-owner": (
@@ -150,10 +151,43 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     ),
     "row-security-bypassed": (
         Text(
-            "the application will own these tables, so their row security policies will not apply to it",
-            "应用将成为这些表的属主，其行级安全策略对应用不再生效",
+            "row security limits these roles, but would not limit the application, which will own the tables",
+            "行级安全对这些角色生效，但应用将成为表的属主而不受其限制",
         ),
-        Text("do not cut over if the application relies on them", "如应用依赖这些策略，请勿割接"),
+        Text(
+            "if the application is one of them, use `govcloud app load --source-role` instead of a wave;"
+            " otherwise revoke their privileges on the tables",
+            "若应用使用其中某个角色，请改用 `govcloud app load --source-role` 迁移；否则请收回这些角色对表的权限",
+        ),
+    ),
+    "role-name-used": (
+        Text("a view uses the role's name, which changes in the cloud", "有视图使用了角色名，而角色名在云上将改变"),
+        Text(
+            "give the need the old owner's `name`, or remove CURRENT_USER from the view",
+            "请将该需求的 `name` 设为原属主的名称，或从视图中去掉 CURRENT_USER",
+        ),
+    ),
+    "trigger-on-replica": (
+        Text("a trigger or rule would change the copied rows again", "有触发器或规则会再次修改已复制的行"),
+        Text(
+            "enable it without ALWAYS or REPLICA, or use `govcloud app load` instead of a wave",
+            "启用时请勿使用 ALWAYS 或 REPLICA，或改用 `govcloud app load` 迁移",
+        ),
+    ),
+    "sequence-unlogged": (
+        Text("an unlogged sequence would start again after a failover", "无日志序列在故障切换后会从头开始"),
+        Text("run ALTER SEQUENCE ... SET LOGGED", "请执行 ALTER SEQUENCE ... SET LOGGED"),
+    ),
+    "time-zone-differs": (
+        Text("the old database has another time zone than the need declares", "原数据库的时区与该需求声明的不同"),
+        Text("set this on the need, and deploy", "请为该需求设置此键后部署"),
+    ),
+    "setting-unavailable": (
+        Text("the new database cannot have a setting of the old one", "新数据库无法使用原数据库的某项设置"),
+        Text(
+            "set that locale as a need's `collation` and deploy, or change the setting in the old database",
+            "请将该区域设置设为某个需求的 `collation` 后部署，或修改原数据库的该项设置",
+        ),
     ),
     "encoding-narrower": (
         Text(
@@ -164,6 +198,10 @@ PROBLEMS: dict[str, tuple[Text, Text]] = {
     ),
     "collation-differs": (
         Text("the old and the new database sort text differently", "新旧数据库的文本排序规则不同"),
+        Text("set this on the need, and deploy", "请为该需求设置此键后部署"),
+    ),
+    "collation-approximated": (
+        Text("the new database does not sort text exactly as the old one", "新数据库的文本排序与原数据库不完全一致"),
         Text("give a column a COLLATE clause if its order matters", "如排序有影响，请为该列指定 COLLATE"),
     ),
     "privileged-client": (

@@ -9,7 +9,7 @@ from math import ceil
 from typing import Any
 
 from inventories.hosts import HostRegistry
-from topology.derived.data_flows import FlowDatabase, ResolvedDataFlow, list_service_flows
+from topology.derived.data_flows import FlowDatabase, ResolvedDataFlow, list_hosted_databases, list_service_flows
 from topology.model import Cloud
 
 SLOT_ROLE_SUFFIX = "-slot"
@@ -99,9 +99,11 @@ def _describe_flow(registry: HostRegistry, flow: ResolvedDataFlow) -> dict[str, 
 
 
 def _describe_contents(cloud: Cloud, flow: ResolvedDataFlow) -> dict[str, Any]:
-    """Return a data flow's tables and row filter or, for a migration of a whole database, its downtime limit."""
+    """Return a data flow's tables and row filter or, for a migration of a whole database, its downtime and zone."""
     if flow.wave:
-        return {"max_downtime_s": cloud.waves[flow.wave].max_downtime}
+        needs = list_hosted_databases(cloud, flow.target.service)
+        zone = next((need.spec.time_zone for need in needs if need.storage_name == flow.target.name), None)
+        return {"max_downtime_s": cloud.waves[flow.wave].max_downtime, **({"time_zone": zone} if zone else {})}
     declared = cloud.data_flows[flow.name]
     return {
         "tables": list(declared.qualified_tables),

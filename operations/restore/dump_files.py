@@ -11,11 +11,11 @@ import tarfile
 import time
 import zipfile
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text, make_printable
@@ -60,6 +60,13 @@ _READ_ERRORS = (
     tarfile.TarError,
     zipfile.BadZipFile,
 )
+
+
+class DumpOptions(NamedTuple):
+    """What a dump cannot say: the application's roles in its source, and the time zone that the need declares."""
+
+    source_roles: Sequence[str] = ()
+    declared_zone: str = ""
 
 
 def find_size_limit(service: RestoreService, database: str) -> int:
@@ -156,7 +163,11 @@ class DumpFile:
         elif head.startswith(b"PGDMP") and Path(name).name == "toc.dat":
             what = Text("this is pg_dump's tar or directory format", "这是 pg_dump 的 tar 或目录格式")
             raise self._build_error(
-                what, Text("convert it with pg_restore --file=dump.sql", "请用 pg_restore --file=dump.sql 转换")
+                what,
+                Text(
+                    "convert it with pg_restore --create --file=dump.sql",
+                    "请用 pg_restore --create --file=dump.sql 转换",
+                ),
             )
         elif _DUMP_START.match(decode_head(head)):
             yield name, stream

@@ -9,6 +9,7 @@ from typing import Protocol
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from operations.restore import mysql, postgresql, postgresql_dumps, rebuild, redis
+from operations.restore.dump_files import DumpOptions
 from operations.restore.plan import BaseBackup
 from operations.restore.report import RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
@@ -44,7 +45,14 @@ class DumpLoader(Protocol):
     DUMP_FINDINGS: dict[str, Text]
 
     def compare_dump(
-        self, service: RestoreService, database: str, dump: Iterable[bytes], report: RestoreReport, stack: ExitStack
+        self,
+        service: RestoreService,
+        database: str,
+        dump: Iterable[bytes],
+        report: RestoreReport,
+        stack: ExitStack,
+        options: DumpOptions = ...,
+        /,
     ) -> tuple[ComparedDatabase, dict[str, list[str]]]:
         """Try a dump apart from the live data. Return the plan, and the objects under each of DUMP_FINDINGS."""
 

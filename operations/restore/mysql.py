@@ -154,7 +154,12 @@ def compare_databases(
 
 
 def compare_dump(
-    service: RestoreService, database: str, dump: Iterable[bytes], report: RestoreReport, stack: ExitStack
+    service: RestoreService,
+    database: str,
+    dump: Iterable[bytes],
+    report: RestoreReport,
+    stack: ExitStack,
+    _: object = None,
 ) -> tuple[ComparedDatabase, dict[str, list[str]]]:
     """Try a dump in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
     host = find_primary(service)

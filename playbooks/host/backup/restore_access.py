@@ -18,6 +18,7 @@ from typing import Any
 
 from playbooks.host.backup.restore_process import Failed
 from playbooks.host.backup.restore_tables import KEPT, PSQL, Server, literal
+from playbooks.host.source_settings import RESULT_SETTINGS
 
 APPLICATION_COMMENT = "application role managed by govcloud"
 """The comment by which patroni_databases.py marks the role of a department's application."""
@@ -41,17 +42,12 @@ ALTER ROLE {loader} NOLOGIN PASSWORD NULL;
 SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = '{loader}';
 BEGIN; REASSIGN OWNED BY {loader} TO {owner}; DROP OWNED BY {loader}; COMMIT;
 """
-RESULT_SETTINGS = (
-    "timezone|timezone_abbreviations|datestyle|intervalstyle|extra_float_digits|bytea_output|xmlbinary"
-    "|default_text_search_config|lc_numeric|lc_time|transform_null_equals"
-)
-"""The settings, besides the search path and an application's own, on which the value of an expression can depend."""
 # A member of a role does not inherit its settings. Those for one database come last, because they take precedence.
 OWNER_SETTINGS = f"""
 SELECT coalesce(json_agg(option_name || '=' || option_value ORDER BY setdatabase), '[]')
 FROM pg_db_role_setting, pg_options_to_table(setconfig), pg_database d
 WHERE datname = current_database() AND setrole = datdba AND setdatabase IN (0, d.oid)
-AND option_name ~* '^({RESULT_SETTINGS})$|^(?!govcloud[.]|plpgsql[.]).*[.]'
+AND option_name ~* '^({"|".join(RESULT_SETTINGS)})$|^(?!govcloud[.]|plpgsql[.]).*[.]'
 AND option_name NOT IN (SELECT name FROM pg_settings WHERE context <> 'user')
 """
 UNPRIVILEGED_OWNER = """

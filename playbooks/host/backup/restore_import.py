@@ -24,24 +24,25 @@ from subprocess import DEVNULL, PIPE, Popen
 from threading import Thread
 from typing import Any
 
+from playbooks.host.backup.import_roles import IMPORTER, SURVEY
 from playbooks.host.backup.import_script import ImportScript, read_head
+from playbooks.host.backup.import_settings import ImportTarget
 from playbooks.host.backup.import_splitter import DumpObstacle
-from playbooks.host.backup.restore_access import build_verifier, find_application_owner
+from playbooks.host.backup.restore_access import build_verifier, find_application_owner, read_owner_settings
 from playbooks.host.backup.restore_load import (
     DROP_STAGING,
-    OWNER_SEARCH_PATH,
     abort_on_signals,
     hold_load_lock,
     prepare_staging,
     read_frames,
     swap_staging,
 )
-from playbooks.host.backup.restore_process import SESSION_SETTINGS, Failed, kill_on_stall
+from playbooks.host.backup.restore_process import LOAD_SETTINGS, Failed, format_options, kill_on_stall
 from playbooks.host.backup.restore_scratch import definition, extensions
-from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server
+from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server, literal
 from playbooks.host.paths import PROGRAMS
+from playbooks.host.source_settings import LOCALE, DatabaseLocale
 
-IMPORTER = "govcloud_importer"
 CONFIRMATION_SECONDS = 3600
 BLOCK_BYTES, PACE_BYTES, PROGRAM_MEMORY = 1 << 20, 32 << 20, 512 << 20
 RESERVE_PERCENT, MAX_RESERVE = 15, 4 << 30
@@ -54,9 +55,36 @@ SHOW port; SHOW data_directory;
 SELECT json_object_agg(name, extnamespace::regnamespace) FROM pg_available_extension_versions
 LEFT JOIN pg_extension ON extname = name WHERE extname = name OR trusted OR NOT superuser;
 """
+# The importer may drop a declared extension that it can create again, in the schema that the dump has it in.
+DESCRIBE_TARGET = f"""
+UPDATE pg_extension SET extowner = '{IMPORTER}'::regrole WHERE extname <> 'plpgsql'
+AND extname IN (SELECT name FROM pg_available_extension_versions WHERE trusted);
+WITH settings AS (SELECT lower(option_name) AS name, option_value AS value, setrole
+    FROM pg_db_role_setting, pg_options_to_table(setconfig), pg_database d
+    WHERE datname = current_database() AND setdatabase IN (0, d.oid) AND setrole IN (0, datdba)
+    ORDER BY setrole DESC, setdatabase DESC)
+SELECT json_build_object('role', pg_get_userbyid(datdba),
+    'search_path', coalesce((SELECT value FROM settings WHERE name = 'search_path' LIMIT 1),
+        (SELECT reset_val FROM pg_settings WHERE name = 'search_path')),
+    'time_zone', coalesce((SELECT value FROM settings WHERE name = 'timezone' LIMIT 1), (SELECT setting
+        FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1), 'GMT'),
+    'role_settings', ARRAY(SELECT name FROM settings WHERE setrole <> 0),
+    'trusted', ARRAY(SELECT extname FROM pg_extension WHERE extowner = '{IMPORTER}'::regrole))
+FROM pg_database WHERE datname = current_database();
+{LOCALE};
+"""
+# PostgreSQL does not check what the body of a function calls.
+EXTENSION_CALLERS = """
+SELECT coalesce(json_agg(format('%s (%s)', p.oid::regproc, name)), '[]')
+FROM pg_proc p, json_array_elements_text({}) AS name WHERE p.oid >= 16384 AND strpos(lower(prosrc), name) > 0
+AND prosrc ~* ('(\\m' || regexp_replace(name, '\\W', '.', 'g') || '\\w*\\s*[(.]|::'
+    || regexp_replace(name, '\\W', '.', 'g') || '\\M)');
+"""
 # One transaction for all tables could fill the lock table that the departments share.
 HAND_OVER = f"""
 SET synchronous_commit = off;
+SELECT format('ALTER SEQUENCE %s SET LOGGED', oid::regclass) FROM pg_class
+WHERE relkind = 'S' AND relpersistence = 'u' \\gexec
 SELECT format('ALTER TABLE %s OWNER TO %s', c.oid::regclass, datdba::regrole) FROM pg_class c, pg_database
 WHERE relowner = '{IMPORTER}'::regrole AND relkind = 'r' AND relpersistence <> 't' AND datname = '{STAGING}' \\gexec
 REASSIGN OWNED BY {IMPORTER} TO {{owner}}; DROP OWNED BY {IMPORTER}; DROP ROLE {IMPORTER};
@@ -81,9 +109,15 @@ UNION SELECT 'pg_largeobject' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
 # This commit waits for the synchronous standby, so the load cannot queue much WAL ahead of other departments' commits.
 AWAIT_STANDBY = "SELECT pg_logical_emit_message(true, 'govcloud', '')"
 # The swap's commit makes all earlier ones durable.
-OPENING = SESSION.replace("\n", " ") + "SET synchronous_commit = off; SET array_nulls = on;\n"
+OPENING = SESSION.replace("\n", " ") + "SET synchronous_commit = off; SET array_nulls = on;"
 # DISCARD fails in a transaction that the dump left open, which would otherwise be rolled back silently.
-CLOSING = b"DISCARD ALL;" + OPENING.encode() + OWNER_SEARCH_PATH + b"ANALYZE;\n"
+CLOSING = b"DISCARD ALL;" + OPENING.encode() + b"%b ANALYZE;\n"
+CAUSES = {
+    "misencoded": "byte sequence",
+    "locale": r'^collation .* does not exist|^could not create locale|^invalid value for parameter "lc_',
+    "policy-blocks": "^query would be affected by row-level security",
+}
+"""The server's errors that have a remedy of their own."""
 
 
 @dataclass(frozen=True)
@@ -115,7 +149,7 @@ def import_dump(socket: str = LIVE) -> dict[str, Any]:
     with hold_load_lock(socket):
         try:
             server.ask(CLEAN_UP)
-            script = _load_staging(server, database, request["limit"], frames)
+            script = _load_staging(server, request, frames)
             if script.obstacles:
                 return {
                     "error": "dump",
@@ -123,7 +157,7 @@ def import_dump(socket: str = LIVE) -> dict[str, Any]:
                     "findings": script.findings,
                 }
             overwrites = _compare_tables(server, database, script)
-            print(json.dumps({"result": script.findings, "overwrites": overwrites}), flush=True)
+            print(json.dumps({"result": script.findings, "overwrites": overwrites, "reads_target": True}), flush=True)
             signal.alarm(CONFIRMATION_SECONDS)
             stamp = stream.readline().decode()
             signal.alarm(0)
@@ -140,17 +174,21 @@ def import_dump(socket: str = LIVE) -> dict[str, Any]:
                 server.ask(CLEAN_UP)
 
 
-def _load_staging(server: Server, database: str, limit: int, dump: Iterator[bytes]) -> ImportScript:
+def _load_staging(server: Server, request: Mapping[str, Any], dump: Iterator[bytes]) -> ImportScript:
+    database, limit = request["database"], request["limit"]
     if (owner := find_application_owner(server, database)) is None:
         raise Failed(f"the application's database {database} does not exist: run `govcloud deploy`")
     live = {"definition": definition(server.socket, database), "extensions": extensions(server.socket, database)}
     with prepare_staging(server, live):
         password = secrets.token_hex(24)
-        created = server.ask(CREATE_IMPORTER.format(verifier=build_verifier(password)) + COUNT_ROWS, STAGING)
-        port, folder, usable, *initial_rows = created.splitlines()
+        creation = CREATE_IMPORTER.format(verifier=build_verifier(password)) + DESCRIBE_TARGET + COUNT_ROWS
+        port, folder, usable, described, locale, *initial_rows = server.ask(creation, STAGING).splitlines()
+        target = ImportTarget(
+            **json.loads(described), **request.get("target", {}), locale=DatabaseLocale(*locale.split("|"))
+        )
         head = read_head(dump)
         is_archive, dump = head.startswith(b"PGDMP"), chain([head], dump)
-        script = ImportScript(_convert_archive(dump, limit) if is_archive else dump, json.loads(usable))
+        script = ImportScript(_convert_archive(dump, limit) if is_archive else dump, json.loads(usable), target)
         if is_archive:
             script.note("archive", "pg_restore --create --file=dump.sql FILE")
         space, pieces = StagingSpace(server, folder, limit), script.adapt()
@@ -159,13 +197,36 @@ def _load_staging(server: Server, database: str, limit: int, dump: Iterator[byte
         if script.obstacles:
             return script
         space.check()
-        settings = "".join(f"ALTER DATABASE {STAGING} SET {clause};" for clause in script.settings.values())
-        counts = server.ask(HAND_OVER.format(owner=owner[1]) + settings + COUNT_ROWS, STAGING).splitlines()
+        counts = _hand_over(server, script, owner[1])
+        if script.obstacles:
+            return script
     if (rows := _add_counts(counts) - _add_counts(initial_rows)) < script.rows:
         raise DumpObstacle("rows", 0, f"{rows:,} / {script.rows:,}")
     script.findings.pop("archive", None)
     script.note("rows", str(rows))
     return script
+
+
+def _hand_over(server: Server, script: ImportScript, owner: str) -> list[str]:
+    """Give the staging database to the application, and return its row counts, unless that adds obstacles."""
+    script.conclude_settings()
+    callers = EXTENSION_CALLERS.format(literal(json.dumps(script.omitted_extensions)))
+    checks = HAND_OVER.format(owner=owner) + "SET jit = off;" + callers + SURVEY + COUNT_ROWS
+    called, surveyed, *counts = server.ask("".join(script.settings.build_statements(STAGING)) + checks, STAGING).split(
+        "\n"
+    )
+    # The application's own queries may use an extension that no object of the dump depends on.
+    for kind in ("extension-undeclared", "extension-schema"):
+        if kind in script.findings:
+            script.obstacles.append(DumpObstacle(kind, 0, ", ".join(script.findings.pop(kind))))
+    if not script.obstacles and (functions := json.loads(called)):
+        script.obstacles.append(DumpObstacle("extension-used", 0, ", ".join(functions[:20])))
+    script.obstacles += script.roles.list_obstacles(survey := json.loads(surveyed))
+    if not script.obstacles and (tables := script.roles.list_tables_to_force(survey)):
+        server.ask("".join(f"ALTER TABLE {table} FORCE ROW LEVEL SECURITY;" for table in tables), STAGING)
+        for table in tables:
+            script.note("forced", table)
+    return counts
 
 
 def _add_counts(lines: list[str]) -> int:
@@ -179,9 +240,6 @@ def _compare_tables(server: Server, database: str, script: ImportScript) -> bool
         raise DumpObstacle("empty")
     for table in sorted(live - loaded):
         script.note("missing", table)
-    for schema in sorted({table.partition(".")[0].strip('"') for table in loaded} - {database}):
-        if schema in script.findings.get("owner", ()):
-            script.note("schema", schema)
     return bool(live)
 
 
@@ -238,7 +296,7 @@ def _convert_archive(dump: Iterator[bytes], limit: int) -> Iterator[bytes]:
 def _run_script(space: StagingSpace, login: Mapping[str, str], script: ImportScript, pieces: Iterator[bytes]) -> None:
     """Run the pieces of a script up to its first obstacle, to which an error of the server is added."""
     server, stops, unpaced = space.server, list[Exception](), 0
-    options = " ".join(f"-c {setting}" for setting in SESSION_SETTINGS.split())
+    options = format_options(*LOAD_SETTINGS, *read_owner_settings(server, STAGING))
     psql, read_errors = _start_program(
         [*server.psql(STAGING), "-h", "127.0.0.1", "-U", IMPORTER, "-w", "-f", "-"],
         stdout=DEVNULL,
@@ -259,13 +317,17 @@ def _run_script(space: StagingSpace, login: Mapping[str, str], script: ImportScr
             with suppress(BrokenPipeError):
                 # From here on psql refuses every backslash command, because the dump cannot know this key.
                 psql.stdin.write(f"\\restrict {secrets.token_hex(24)}\n{OPENING}".encode())
-                for piece in chain(pieces, [CLOSING]):
+                psql.stdin.write(script.settings.build_session(is_qualified=False) + b"\n")
+                for piece in pieces:
                     if script.obstacles:
                         return
                     psql.stdin.write(piece)
                     if (unpaced := unpaced + len(piece)) > PACE_BYTES:
                         server.ask(AWAIT_STANDBY)
                         unpaced = 0
+                if script.obstacles:
+                    return
+                psql.stdin.write(CLOSING % script.settings.build_session(is_qualified=True))
                 psql.stdin.close()
             psql.wait()
         finally:
@@ -290,4 +352,5 @@ def _explain_failure(errors: str, script: ImportScript) -> DumpObstacle:
     line, statement = script.describe_statement(int(error[1]) - 2)  # two lines precede the dump
     if row := re.search(r"(?m)^(?:CONTEXT: +)?COPY .*?, line (\d+)(, column [^:\n]*)?", errors):
         line, statement = line + int(row[1]), statement + (row[2] or "")
-    return DumpObstacle("misencoded" if "byte sequence" in error[2] else "refused", line, f"{statement}: {error[2]}")
+    code = next((code for code, pattern in CAUSES.items() if re.search(pattern, error[2])), "refused")
+    return DumpObstacle(code, line, f"{statement}: {error[2]}")

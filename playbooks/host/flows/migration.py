@@ -18,7 +18,7 @@ import psycopg
 from playbooks.host.flows.downtime import limit_downtime
 from playbooks.host.flows.gates import DatabaseGate
 from playbooks.host.flows.objects import analyze_tables, copy_large_objects, copy_sequences, refresh_views
-from playbooks.host.flows.obstacles import list_obstacles, list_warnings
+from playbooks.host.flows.obstacles import list_changed_results, list_collation_problems, list_obstacles, list_warnings
 from playbooks.host.flows.records import (
     commit_heartbeat,
     create_records,
@@ -28,6 +28,7 @@ from playbooks.host.flows.records import (
     write_record,
 )
 from playbooks.host.flows.replicator import FlowLayout, Replicator, open_replicator, prepare_target_session
+from playbooks.host.flows.results import ResultSettings, read_result_settings
 from playbooks.host.flows.rows import TableDifference, count_rows
 from playbooks.host.flows.schema import SchemaPair
 from playbooks.host.flows.settings import FlowProblem, FlowSpec, fetch_value, raise_problems
@@ -75,8 +76,13 @@ class Migration:
             if self.old.gate.read_closure():
                 raise FlowProblem("both-closed" if self.new.gate.read_closure() else "already-cut-over")
             is_open = not self.new.gate.read_closure()
-            raise_problems([*list_obstacles(forward), *(self._list_used_tables() if is_open else ())])
+            settings = ResultSettings.compare(forward.flow)
+            problems = [*list_obstacles(forward), *settings.list_problems(forward.target)]
+            if is_open:  # only an empty database can get another collation
+                problems += (*list_collation_problems(forward.source, forward.target), *self._list_used_tables())
+            raise_problems(problems)
             self.schemas.copy_settings()
+            settings.store(self.new.gate.privileged)
             if is_open:
                 self.new.gate.close_database(turn=1)
                 raise_problems(self._list_used_tables())  # a client may have written just before it was locked out
@@ -197,10 +203,14 @@ class Migration:
         flow, reverse = current.outflow, wanted.outflow
         if wanted is self.old:
             self.schemas.allow_rollback_of_earlier_release()
+        else:
+            settings = ResultSettings.compare(flow.flow)
+            raise_problems([*list_changed_results(flow), *settings.list_problems(flow.target)])
+            settings.store(wanted.gate.privileged)
         self.schemas.require_equal()
         rows = count_rows(flow.compare_tables())
         copy_large_objects(flow.source, flow.target)
-        refresh_views(flow.source, flow.target)
+        refresh_views(flow.source, flow.target, read_result_settings(flow.flow.target))
         if wanted is self.new:
             analyze_tables(flow.target)
         layout = reverse.reset_publication()

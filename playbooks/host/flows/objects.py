@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from psycopg import sql
 
 from playbooks.host.database.patroni_limits import Connection
 from playbooks.host.flows.settings import fetch_value, use_application_settings
 from playbooks.host.flows.tables import NOT_IN_EXTENSION, USER_SCHEMA
+from playbooks.host.source_settings import CLIENT_SETTINGS
 
 CHUNK_BYTES = 1 << 20
 RELATIONS = f"""
@@ -24,14 +27,17 @@ FROM pg_largeobject_metadata, lo_get(oid, 0, {CHUNK_BYTES}) head, LATERAL (
 """
 
 
-def refresh_views(source: Connection, target: Connection) -> None:
-    """Refresh each materialized view at the target that is populated at the source."""
+def refresh_views(source: Connection, target: Connection, settings: Mapping[str, str]) -> None:
+    """Refresh each materialized view at the target that is populated at the source, with the application's settings."""
     populated = set(source.execute(RELATIONS, ["m"]))
     # pg_restore has created the views in the order of their dependencies.
     views = target.execute(RELATIONS.replace(" AND relispopulated", ""), ["m"]).fetchall()
     with use_application_settings(target):
         for view in (view for view in views if view in populated):
-            target.execute(f"REFRESH MATERIALIZED VIEW {view[0]}")
+            with target.transaction():
+                for name in settings.keys() - CLIENT_SETTINGS:
+                    target.execute("SELECT set_config(%s, %s, true)", [name, settings[name]])
+                target.execute(f"REFRESH MATERIALIZED VIEW {view[0]}")
 
 
 def analyze_tables(target: Connection) -> None:

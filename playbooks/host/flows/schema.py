@@ -22,6 +22,7 @@ from playbooks.host.flows.records import read_record, write_record
 from playbooks.host.flows.settings import APPLICATION_SETTINGS, FlowEndpoint, FlowProblem, fetch_value
 from playbooks.host.flows.tables import quote_names
 from playbooks.host.paths import PROGRAMS
+from playbooks.host.source_settings import is_same_zone
 
 DUMP_TIMEOUT_S = 3600.0
 OMITTED = ("--no-owner", "--no-privileges", "--no-publications", "--no-subscriptions", "--no-tablespaces")
@@ -38,6 +39,11 @@ _CATALOGS = (
     "inherits", "namespace", "operator", "policy", "proc", "rewrite", "sequence", "trigger", "ts_config_map", "type",
 )  # fmt: skip
 _CATALOG_VERSIONS = " UNION ALL ".join(f"SELECT count(*), sum(xmin::text::bigint) FROM pg_{one}" for one in _CATALOGS)
+# "$user" stops meaning this schema when the owner gets another name.
+_OWNERS_SCHEMA = """
+SELECT nspname FROM pg_namespace, pg_database
+WHERE datname = current_database() AND nspname = pg_get_userbyid(datdba) AND nspname <> %s
+"""
 _EXTENSION_TABLES = """
 SELECT c.oid::regclass::text, condition FROM pg_extension, unnest(extconfig, extcondition) AS config (id, condition)
 JOIN pg_class c ON c.oid = id WHERE relkind = 'r' AND has_table_privilege(c.oid, 'SELECT')
@@ -83,7 +89,9 @@ class SchemaPair:
         """Give the new database the time zone and search path with which the application used the old one."""
         for name in APPLICATION_SETTINGS:
             wanted, found = (fetch_value(side, f"SHOW govcloud.{name}") for side in (self.old, self.new))
-            if wanted != found:
+            if name == "search_path" and (schema := fetch_value(self.old, _OWNERS_SCHEMA, self.new_endpoint.owner)):
+                wanted = re.sub(r'"?\$user"?', quote_names([schema]).replace("\\", "\\\\"), wanted)
+            if wanted != found and not (name == "timezone" and is_same_zone(wanted, found)):
                 with self.new.transaction():
                     self.new.execute("SELECT set_config(%s, %s, false)", [f"govcloud.{name}", wanted])
                     self.new.execute("SELECT set_config(%s, %s, true)", [name, wanted])
@@ -127,6 +135,9 @@ class SchemaPair:
         state = [side.execute(_CATALOG_VERSIONS).fetchall() for side in sides]
         old, new = ({} if self.compares_names_only else _describe_contents(side) for side in sides)
         differing = {name for name, _ in old.items() ^ new.items() if old.get(name) or new.get(name)}
+        zones = (fetch_value(side, "SHOW govcloud.timezone") for side in sides)
+        if not self.compares_names_only and not is_same_zone(*zones):
+            differing.add("the time zone")
         if state != self._equal_at:
             differing.update(map(str, self._list_differences(timeout_s)))
         if differing:
@@ -162,8 +173,8 @@ class SchemaPair:
 
 
 def _describe_contents(connection: Connection) -> dict[str, str | None]:
-    """Return the time zone, and a hash of the rows that users have added to each table of an extension."""
-    found = {"the time zone": fetch_value(connection, "SHOW govcloud.timezone")}
+    """Return a hash of the rows that users have added to each table of an extension."""
+    found = {}
     for table, condition in connection.execute(_EXTENSION_TABLES).fetchall():
         rows = f"SELECT md5(convert_to(t::text, 'UTF8')) AS hash FROM (SELECT * FROM {table} {condition}) t"
         query = f"SELECT md5(string_agg(hash, '' ORDER BY hash)) FROM ({rows}) hashes"

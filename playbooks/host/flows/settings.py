@@ -123,6 +123,8 @@ class FlowSpec:
     where: Mapping[str, Sequence[str]] = field(default_factory=dict)
     max_downtime_s: int | None = None
     """Set only for a database that a migration wave moves. Its data flow reverses direction at the cut-over."""
+    time_zone: str = ""
+    """The time zone that the need of a wave's new database declares."""
 
 
 def load_settings() -> tuple[list[FlowSpec], list[dict[str, str]]]:

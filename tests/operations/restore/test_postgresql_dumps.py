@@ -6,18 +6,14 @@ import gzip
 import json
 import random
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
-from types import SimpleNamespace
-from unittest.mock import Mock
 
 import psycopg
 import pytest
 
 from govcloud.errors import InputInvalid, OutsideFailed
-from operations.restore import dumps, postgresql_dumps
+from operations.restore import dumps
 from operations.restore.dump_files import DumpFile
 from operations.restore.host_program import start_process
 from operations.restore.service import RestoreService
@@ -26,6 +22,7 @@ from playbooks.host.backup import restore_import, restore_scratch
 from playbooks.host.backup.import_script import FOOTER, HEADER, ImportScript
 from playbooks.host.backup.restore_tables import STAGING, Server
 from tests.dr_drills.error_codes import raises_code
+from tests.operations.restore.dump_loader import DumpLoader
 from tests.operations.restore.test_application_database import OTHER, OWN, REFUSE_SUPERUSER, point_tools_at
 from tests.operations.restore.test_engines import permits  # noqa: F401 - a fixture
 from tests.playbooks.host.backup.test_import_splitter import build_text, quote_text
@@ -71,12 +68,12 @@ def wrap(script: str) -> bytes:
     return HEADER + f"CREATE TABLE public.t (n int, v text); SET search_path = public;\n{script}\n".encode() + FOOTER
 
 
-class Site:
+class Site(DumpLoader):
     """A cluster with two applications, and the dumps of a database whose roles no longer exist."""
 
     def __init__(self, cluster: SharedCluster, server: Server) -> None:
-        self.cluster, self.server, rng = cluster, server, random.Random(1)
-        self.command = [sys.executable, "-m", "playbooks.host.backup.restore_migrate", "import_dump", server.socket]
+        super().__init__(cluster, server)
+        rng = random.Random(1)
         cluster.deploy(DECLARATION)
         server.ask("CREATE ROLE vendor; CREATE ROLE reader; CREATE DATABASE source OWNER vendor")
         with psycopg.connect(cluster.conninfo, dbname="source") as source:
@@ -87,28 +84,8 @@ class Site:
         self.dumps = {form: self.dump("source", *options.split()) for form, options in FORMS.items()}
         server.ask("ALTER ROLE vendor RENAME TO gone; ALTER ROLE reader RENAME TO gone_too")
 
-    def dump(self, database: str, *options: str) -> bytes:
-        return subprocess.check_output(["pg_dump", *self.server.address(database), *options], timeout=600)
-
     def checksum(self, database: str) -> dict[str, str]:
         return {name: table["checksum"] for name, table in self.server.tables(database)[1].items()}
-
-    def load(self, dump, database: str = OWN, limit: int = 1 << 32, review=print):
-        """Return the findings and the change."""
-        service = SimpleNamespace(
-            name="db", note=print, find_primary=lambda: "db-1", build_tool_command=lambda *_: self.command
-        )
-        chunks = (dump[at : at + 50_001] for at in range(0, len(dump), 50_001)) if isinstance(dump, bytes) else dump
-        for (kept,) in self.cluster.server.admin("SELECT datname FROM pg_database WHERE datname ~ '_kept_'"):
-            self.cluster.server.admin(f"DROP DATABASE {kept} WITH (FORCE)")
-        with pytest.MonkeyPatch.context() as patch, ExitStack() as stack:
-            patch.setattr(postgresql_dumps, "find_size_limit", lambda *_: limit)
-            compared, findings = postgresql_dumps.compare_dump(
-                service, database, chunks, report := Mock(changes=[]), stack
-            )
-            review()
-            compared.put_back()
-        return findings, report.changes[0]
 
     def list_databases_and_roles(self) -> list:
         query = "SELECT oid, datname FROM pg_database WHERE datname !~ '_kept_' UNION SELECT oid, rolname FROM pg_roles"
@@ -157,7 +134,6 @@ def test_an_ordinary_dump_is_loaded_with_every_value(site: Site, form: str) -> N
         "schema": "vendor",
     }
     assert all(name in findings[kind] for kind, name in wanted.items()), findings
-    assert findings.keys() <= postgresql_dumps.DUMP_FINDINGS.keys()
     read = "SELECT concat(nextval('cases_id_seq'), name, encode(lo_get(9001), 'escape')) FROM govcloud.leases"
     assert site.cluster.query(OWN, read) == f"501{form}a scan"
     if form in {"custom", "create"}:

@@ -198,10 +198,12 @@ def test_interrupted_first_copy_is_reported_and_continued(source, target, monkey
 
 
 @pytest.mark.parametrize(("encoding", "address"), [("SQL_ASCII", "泉州市丰泽区东海街道"), ("EUC_CN", "王喆")])
-def test_row_that_the_old_database_cannot_store_blocks_the_rollback(server, target, encoding, address):
+def test_row_that_the_old_database_cannot_store_blocks_the_rollback(server, encoding, address):
     """It is not cut off, and the reverse flow continues by itself once the row is corrected."""
     schema = "CREATE TABLE 居民 (id int PRIMARY KEY, address varchar(12)); INSERT INTO 居民 VALUES (1, '泉州')"
     source = create_database(server, schema, f"TEMPLATE template0 ENCODING '{encoding}' LOCALE 'C'")
+    pinyin = "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'zh'"  # the order of GB 2312
+    target = create_database(server, "SELECT", pinyin if encoding == "EUC_CN" else "")
     with open_migration(build_wave(source, target), is_starting=True) as migration:
         assert ("encoding-narrower", encoding) in migration.start_copy()["warnings"]
         migration.switch_to(migration.new)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from dataclasses import replace
 
 import pytest
 
@@ -146,7 +147,7 @@ def test_extensions_and_invalid_checks_are_migrated(server, target):
 
 
 def test_all_obstacles_are_reported_before_anything_is_copied(server, target):
-    """The new database stays open and empty. Once they are removed, the policies remain as a warning."""
+    """The new database stays open and empty. Policies that bind no role are no obstacle."""
     schema = r"""CREATE UNLOGGED TABLE cache (id int PRIMARY KEY); CREATE TABLE keyless (id int);
         CREATE TABLE names (v text PRIMARY KEY); INSERT INTO names VALUES (E'\xd5\xc5\xc8\xfd');
         CREATE TABLE cases (id int PRIMARY KEY); ALTER TABLE cases ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"""
@@ -167,4 +168,33 @@ def test_all_obstacles_are_reported_before_anything_is_copied(server, target):
         assert target.run("SELECT to_regclass('cases')") == [(None,)]
         source.run("DROP TABLE cache, keyless, names; DROP EXTENSION dblink; SELECT lo_unlink(5)", "postgres")
         source.run("ALTER TABLE cases NO FORCE ROW LEVEL SECURITY")
-        assert ("row-security-bypassed", "public.cases") in migration.start_copy()["warnings"]
+        migration.start_copy()
+
+
+def test_wave_that_would_change_results_is_refused(server, target):
+    """A role that policies bind is also found if it gets its privileges after the start."""
+    source = create_database(server, "SELECT", "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'zh-CN'")
+    source.run(f"""ALTER DATABASE {source.name} SET timezone = 'PRC'; CREATE SCHEMA {source.name};
+        CREATE TABLE cases (id int PRIMARY KEY); ALTER TABLE cases ENABLE ROW LEVEL SECURITY;
+        CREATE VIEW mine AS SELECT CURRENT_USER; CREATE UNLOGGED SEQUENCE numbers""")
+    source.run(f"CREATE ROLE web_{source.name} LOGIN", "postgres")
+    wave = replace(build_wave(source, target), time_zone="UTC")
+    with open_migration(wave, is_starting=True) as migration, pytest.raises(FlowProblem) as caught:
+        migration.start_copy()
+    assert {one.code: one.detail for one in (caught.value, *caught.value.others)} == {
+        "collation-differs": "`collation: icu:zh-CN`",
+        "time-zone-differs": "`time_zone: PRC`",
+        "role-name-used": f"{source.name}.mine",
+        "sequence-unlogged": f"{source.name}.numbers",
+    }
+
+    source.run("DROP VIEW mine; ALTER SEQUENCE numbers SET LOGGED")
+    target = create_database(server, "SELECT", "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'zh-CN'")
+    with open_migration(replace(build_wave(source, target), time_zone="Asia/Shanghai"), is_starting=True) as migration:
+        migration.start_copy()
+        source.run(f"GRANT SELECT (id) ON cases TO web_{source.name}")
+        with pytest.raises(FlowProblem, match=f"row-security-bypassed: .*cases .web_{source.name}"):
+            migration.switch_to(migration.new)
+        source.run(f"REVOKE ALL ON cases FROM web_{source.name}")
+        migration.switch_to(migration.new)
+    assert target.run("TABLE cases") == []
