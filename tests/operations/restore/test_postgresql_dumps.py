@@ -238,7 +238,7 @@ def test_a_killed_load_changes_nothing(unchanged: Site) -> None:
 
 
 def test_only_an_empty_database_needs_no_second_person(site: Site, permits, tmp_path, monkeypatch) -> None:  # noqa: F811 - a fixture
-    """The plan to sign depends on the dump's content."""
+    """The plan to sign depends on the dump's content, and on the role whose rows the application gets."""
     mark = "COMMENT ON ROLE pg1 IS 'application role managed by govcloud'"
     site.server.ask(f"CREATE ROLE pg1; {mark}; CREATE DATABASE pg1 OWNER pg1")
     monkeypatch.setattr(RestoreService, "find_primary", lambda _: "db-1")
@@ -250,6 +250,10 @@ def test_only_an_empty_database_needs_no_second_person(site: Site, permits, tmp_
 
     assert [(one.exit_code, one.changes[0].state) for one in reports] == [(0, "done"), (4, "not-done"), (4, "not-done")]
     assert reports[0].plan_sha256 != reports[1].plan_sha256 == reports[2].plan_sha256
+    file.write_bytes(wrap("GRANT ALL ON t TO web;"))
+    need = dumps.find_dump_target(permits, "pg1", file)
+    plans = {dumps.load_dump(permits, need, file, None, print, roles).plan_sha256 for roles in ([], ["web"])}
+    assert len(plans - {None}) == 2
     assert site.server.ask("SELECT n FROM public.t", "pg1") == "1"
     assert STAGING not in dict(site.list_databases_and_roles()).values()
 
