@@ -31,7 +31,7 @@ def read_result_settings(endpoint: FlowEndpoint) -> dict[str, str]:
     """Return the settings of the database's owner. A flow's own sessions override some, so this opens another."""
     conninfo, options = f"{endpoint.conninfo} {CLIENT}", "-c search_path=pg_catalog"
     with psycopg.connect(conninfo, password=endpoint.password, options=options) as session:
-        found = dict(session.execute(SETTINGS).fetchall())
+        found: dict[str, str] = dict(session.execute(SETTINGS).fetchall())
     return {name: found[name] for name in found.keys() - APPLICATION_SETTINGS.keys() if is_result_setting(name)}
 
 
