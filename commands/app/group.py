@@ -79,11 +79,12 @@ def load(
     source: a.FilesFolder,
     approval: o.ApprovalFile = None,
     *,
+    source_roles: a.SourceRoles = None,
     yes: o.Yes = False,
 ) -> int:
     from commands.app.load import load_data
 
-    return load_data(console, path, name, need, source, approval, yes=yes)
+    return load_data(console, path, name, need, source, approval, yes=yes, source_roles=source_roles or ())
 
 
 @command(applications, "credentials", "app")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -24,7 +24,15 @@ PROBLEMS = {
 
 
 def load_data(
-    console: Console, path: Path, name: str, need: str, source: Path, approval: Path | None, *, yes: bool
+    console: Console,
+    path: Path,
+    name: str,
+    need: str,
+    source: Path,
+    approval: Path | None,
+    *,
+    yes: bool,
+    source_roles: Sequence[str] = (),
 ) -> int:
     from commands.restore import finish_report, require_confirmation, show_applied_changes
     from operations.load_files import load_files
@@ -47,7 +55,7 @@ def load_data(
                 result = load_files(application, need, source)
             return _show_loaded_files(console, result, source)
         labels = DUMP_LOADERS[application.cloud.services[str(database.service)].kind].DUMP_FINDINGS
-        report = load_dump(application, database, source, approval, partial(review, labels))
+        report = load_dump(application, database, source, approval, partial(review, labels), source_roles)
     show_applied_changes(console, report)
     return finish_report(console, report, findings=found)
 

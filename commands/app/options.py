@@ -124,6 +124,15 @@ CaFile = Annotated[
     Path | None,
     build_option("--ca-file", "the CA to trust, instead of this machine's", "要信任的 CA，替代本机的证书库", "FILE"),
 ]
+SourceRoles = Annotated[
+    list[str] | None,
+    build_option(
+        "--source-role",
+        "the application's role in a PostgreSQL dump's source; repeat it for the roles that it was a member of",
+        "应用在 PostgreSQL 转储文件的源库中所用的角色；该角色所属的角色可重复指定",
+        "ROLE",
+    ),
+]
 FilesFolder = Annotated[
     Path, build_option("--from", "the directory with the files, or the dump", "文件所在的目录，或转储文件", "PATH")
 ]

@@ -44,6 +44,7 @@ APP_COMMAND_HELP: dict[str, CommandHelp] = {
         (
             f"govcloud app load {_HOTLINE} attachments --from old-server/files",
             "govcloud app load city.yaml news-site db --from site.sql.gz",
+            "govcloud app load city.yaml cases db --from cases.dump --source-role web",
         ),
     ),
     "app credentials": CommandHelp(

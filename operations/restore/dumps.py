@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from itertools import chain
 from pathlib import Path
@@ -12,7 +12,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.status.unfinished_restores import RestoreMarker
 from operations.restore.approval import require_second_person
-from operations.restore.dump_files import DumpFile, decode_head, find_size_limit
+from operations.restore.dump_files import DumpFile, DumpOptions, decode_head, find_size_limit
 from operations.restore.engines import DUMP_LOADERS, DUMP_SIGNATURES
 from operations.restore.plan_file import record_plan
 from operations.restore.report import RestoreReport, record_restore_run
@@ -41,29 +41,31 @@ def load_dump(
     source: Path,
     approval: Path | None,
     review: Callable[[Mapping[str, list[str]], RestoreReport], None],
+    source_roles: Sequence[str] = (),
 ) -> RestoreReport:
     """Replace a database with a dump. `review` gets the findings before anything is changed, and raises to cancel.
 
     A second person must approve if the database already has tables.
     """
     service = application.select_database(str(need.service))
+    options = DumpOptions(source_roles, need.spec.time_zone or "")
     with record_restore_run(service, "restore") as report, ExitStack() as stack:
         compared, findings = DUMP_LOADERS[service.kind].compare_dump(
-            service, need.storage_name, _open_dump(service, need, source), report, stack
+            service, need.storage_name, _open_dump(service, need, source), report, stack, options
         )
         record_plan(service, report, compared.digest, Text("load a dump file", "载入转储文件"))
         review(findings, report)
         if report.needs_second_person:
             require_second_person(service, report, approval, "", report.read_used_approvals())
-        with mark_load(application, need.key, source):
+        with mark_load(application, need.key, source, *(f"--source-role={role}" for role in source_roles)):
             compared.put_back()
     return report
 
 
-def mark_load(application: RestoreService, need: str, source: Path) -> AbstractContextManager[None]:
+def mark_load(application: RestoreService, need: str, source: Path, *options: str) -> AbstractContextManager[None]:
     """Record a load as unfinished during a block. A dump is loaded whole or not at all, but files can fail partway."""
     marker = RestoreMarker(application.home, application.name, "load", need)
-    arguments = [application.name, need, "--from", str(source.absolute())]
+    arguments = [application.name, need, "--from", str(source.absolute()), *options]
     return marker.hold("app load", arguments, lambda error: error.code == "files-load-failed")
 
 

@@ -163,6 +163,10 @@ def test_pg_dump_file_replaces_an_applications_data_only_with_an_approval(
 
     file.write_bytes(plain[: len(plain) // 2])
     run(*load, expect=3)
+    secured = b"CREATE TABLE public.cases (); ALTER TABLE public.cases OWNER TO migrator;"
+    file.write_bytes(plain + secured + b"ALTER TABLE public.cases ENABLE ROW LEVEL SECURITY;\n")
+    forced, kept = (run(*load, *role, expect=4).document["findings"] for role in ((), ("--source-role", "migrator")))
+    assert (forced["forced"], kept.get("forced")) == (["public.cases"], None)
     file.write_bytes(gzip.compress(custom))
     plan = run(*load, expect=4).document["plan_sha256"]
     assert "dumped.invalid" not in run_pdnsutil("list-all-zones")
