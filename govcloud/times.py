@@ -16,8 +16,14 @@ _UTC_TIME = re.compile(r"(?<!\d)(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC(?![+-]\d)")
 
 
 def format_time(at: datetime | str, zone: tzinfo | None = UTC) -> str:
-    """Format a time as `2026-03-01 14:05:00 UTC+08:00`, which `restore --at` accepts. None is this machine's zone."""
-    local = (datetime.fromisoformat(at) if isinstance(at, str) else at).astimezone(zone)
+    """Format a time as `2026-03-01 14:05:00 UTC+08:00`, which `restore --at` accepts. None is this machine's zone.
+
+    Stored text that is not an ISO 8601 time is returned as it is.
+    """
+    try:
+        local = (datetime.fromisoformat(at) if isinstance(at, str) else at).astimezone(zone)
+    except (ValueError, OverflowError):
+        return str(at)
     return f"{local:%Y-%m-%d %H:%M:%S} {format_offset(local)}"
 
 
@@ -30,8 +36,8 @@ def localize_times(text: str, find_zone: Callable[[], tzinfo | None]) -> str:
     """Convert the times that `format_time` wrote in UTC. `find_zone` is called only if the text has one."""
 
     def convert(found: re.Match[str]) -> str:
-        with suppress(ValueError, OverflowError):  # a user's text may only look like a time
-            return format_time(f"{found[1]}Z", find_zone())
+        with suppress(ValueError):  # a user's text may only look like a time
+            return format_time(datetime.fromisoformat(f"{found[1]}Z"), find_zone())
         return found[0]
 
     return _UTC_TIME.sub(convert, text)

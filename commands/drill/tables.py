@@ -156,20 +156,13 @@ def build_failover_table(failovers: Iterable[Mapping[str, Any]]) -> Table:
     )
     rows = tuple(
         (
-            _format_recorded_time(event["at"]),
+            format_time(str(event["at"] or "?")),
             *(str(event[name] or "?") for name in ("service", "from", "to")),
             ", ".join(event["observers"] or "?"),
         )
         for event in failovers
     )
     return Table(columns, rows, title=Text("\nAutomatic failovers", "\n自动切换记录"))
-
-
-def _format_recorded_time(at: object) -> str:
-    try:
-        return format_time(str(at))
-    except ValueError:  # a damaged record still shows that a failover happened
-        return "?"
 
 
 def _find_incident(run: RecordedRun) -> str | None:

@@ -12,6 +12,7 @@ from dr_drills.drills.history import list_unhealed_faults
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, fetch_event_lines
+from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.failover_agents import build_failover_clients, read_failover_events
 from dr_drills.evidence.journal.heads import build_head
 from dr_drills.evidence.journal.local import JOURNAL, LOCK
@@ -69,7 +70,9 @@ class FollowedRun(NamedTuple):
         """The time in which it can have caused a failover."""
         if self.disrupted_at is None:
             return None
-        ended = datetime.now(UTC) if self.is_running else self.last_event_at
+        # Later events, such as the closing of an incident, may follow after days.
+        last = next(self.record.select_events(EventKind.RUN_ENDED), self.record.events[-1])
+        ended = datetime.now(UTC) if self.is_running else datetime.fromisoformat(last.at)
         return self.disrupted_at - RECORD_TOLERANCE, ended + RECORD_TOLERANCE
 
     def may_affect(self, *names: str) -> bool:

@@ -190,7 +190,7 @@ def test_unfinished_recovery_is_shown_with_the_outage_and_does_not_explain_it(mo
         monitor.observe(NO_PRIMARY)
     assert "citizen-db" in render_part(monitor, "outages")
     assert "lin.wei" in render_part(monitor, "outage-action")
-    assert "govcloud recover" not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
+    assert str(monitor.path) not in render_part(monitor, "outage-action") + render_part(monitor, "run-state")
 
     monitor.observe(NO_PRIMARY)
     assert re.findall(r"<code>govcloud (\w+) ", render_part(monitor, "run-state")) == ["recover"]
@@ -251,8 +251,9 @@ def test_planned_switchover_is_not_called_a_drill(monitor):
     ("second", "source", "is_real"), [(15, city.PRIMARY, False), (15, city.STANDBY, True), (200, city.PRIMARY, True)]
 )
 def test_recorded_failover_belongs_to_a_drill_only_by_time_and_target(monitor, second, source, is_real):
-    """The drill cut donghai from second 13 and ended at 112. All of it happened before the dashboard started."""
-    write_run(get_drills_directory(monitor.target.workspace.home) / "cut", site_lost(), ())
+    """The drill cut donghai from second 13 and ended at 112, and was reopened later. The dashboard was not running."""
+    (run := runs.Builder(list(site_lost()))).at(900.0, EventKind.RESUMED)
+    write_run(get_drills_directory(monitor.target.workspace.home) / "cut", run.events, ())
     at = (runs.START + timedelta(seconds=second)).isoformat()
     monitor.failover_log.add_records([{"at": at, "service": "citizen-db", "from": source, "to": "b", "cause": None}])
     monitor.observe(city.well())
