@@ -14,6 +14,7 @@ from commands.terminal import create_terminal
 from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, OutsideFailed, WrongUsage
 from govcloud.text import Text, make_printable
+from govcloud.times import format_time
 
 if TYPE_CHECKING:
     from operations.restore.report import RestoreReport
@@ -194,7 +195,8 @@ def rebuild_cluster(
     report = CLUSTER_REBUILDERS[service.kind](service, at, approval, partial(_show_comparison, console), confirm)
     show_applied_changes(console, report)
     for copy in report.copies:
-        console.say(Text(f"last restored transaction: {copy.at}", f"恢复出的最后一个事务的时间为 {copy.at}"))
+        at = format_time(copy.at)
+        console.say(Text(f"last restored transaction: {at}", f"恢复出的最后一个事务的时间为 {at}"))
     if not report.exit_code:
         finish = f"govcloud deploy {service.path}"
         console.say(
@@ -249,8 +251,8 @@ def _show_comparison(console: Console, report: RestoreReport) -> None:
         databases = {one.database for one in copy.tables}
         name = f"{report.service}/{databases.pop()}" if len(databases) == 1 else report.service
         title = Text(
-            f"{name} as of {copy.at}, from {copy.repository} in {copy.seconds:g} s",
-            f"{name} 在 {copy.at} 的状态，取自 {copy.repository}，用时 {copy.seconds:g} 秒",
+            f"{name} as of {format_time(copy.at)}, from {copy.repository} in {copy.seconds:g} s",
+            f"{name} 在 {format_time(copy.at)} 的状态，取自 {copy.repository}，用时 {copy.seconds:g} 秒",
         )
         rows = (
             (

@@ -48,7 +48,7 @@ def write_handbook(
     from dr_drills.papers.writing import WrittenPapers, write_paper
 
     paper, runs = build_handbook(path, datetime.now(UTC), console.note, is_offline=offline)
-    files = write_paper(paper, to, "handbook")
+    files = write_paper(paper, to, "handbook", console.find_time_zone())
     for file in files.values():
         console.say(Text(f"created {file}", f"已生成：{file}"))
     return console.print_report(HandbookResult(WrittenPapers(None, {}, runs, {}), files), lambda _: ())

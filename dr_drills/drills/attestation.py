@@ -25,6 +25,7 @@ from dr_drills.evidence.journal.heads import write_text_atomically
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
+from govcloud.times import format_time
 from topology.load import load_cloud
 
 ATTESTATION_STATEMENT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
@@ -109,8 +110,8 @@ def _verify_attestation(connection: CloudConnection, signed: Approval, where: st
         (
             not -MAX_CLOCK_SKEW <= age <= VALIDITY_PERIOD,
             Text(
-                f"it was signed at {attestation.signed_at} and is valid for only 1 hour from then",
-                f"签署于 {attestation.signed_at}，仅在此后 1 小时内有效",
+                f"it was signed at {format_time(attestation.signed_at)} and is valid for only 1 hour from then",
+                f"签署于 {format_time(attestation.signed_at)}，仅在此后 1 小时内有效",
             ),
         ),
         (

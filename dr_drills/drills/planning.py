@@ -32,6 +32,7 @@ from dr_drills.evidence.report.record import RULES_REVISION
 from dr_drills.evidence.report.site_map import describe_sites_and_links
 from govcloud.errors import GateRefused
 from govcloud.text import Text
+from govcloud.times import name_time_zone
 from topology.load import load_cloud
 from topology.model import Cloud
 from topology.planning.cluster_state import ClusterState
@@ -189,6 +190,7 @@ def build_run_facts(cloud: Cloud, resolved: ResolvedScenario, steps: Sequence[Pr
     scenario = resolved.scenario
     return {
         "cloud": cloud.name,
+        "time_zone": name_time_zone(cloud.time_zone),
         "scenario": scenario.scenario,
         "title": scenario.title.model_dump(),
         "meaning": scenario.meaning.model_dump(),

@@ -14,6 +14,7 @@ from dr_drills.papers.wording import (
     NOT_DECLARED,
     NOT_MEASURED,
     RESULT,
+    describe_time_zone,
     format_limit,
     format_time,
     join_names,
@@ -80,7 +81,10 @@ def _list_measurements(runs: Sequence[StoredRun]) -> Iterator[PaperBlock]:
             [
                 [(Text("Run", "项目"), [account.title, *account.scenario, StyledText(run.name, "code")])],
                 [
-                    (Text("Start", "开始时间"), format_time(run.cloud, run.began)),
+                    (
+                        Text("Start", "开始时间"),
+                        [format_time(run.cloud, run.began), describe_time_zone(run.cloud, run.began)],
+                    ),
                     (Text("Environment", "环境"), ENVIRONMENTS[account.environment]),
                 ],
                 [(RESULT, [RESULT_LABELS[run.result], *account.problems])],

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime, tzinfo
 from pathlib import Path
 from typing import Any
 
@@ -22,10 +22,11 @@ from dr_drills.papers.year_plan import YearPlan, build_year_plan
 from govcloud.files import write_atomically
 from govcloud.home import get_state_directory
 from govcloud.text import Text
+from govcloud.times import localize_times
 from inventories.hosts import build_host_registry
 from stacks.store.sharing import try_pull_state
 from topology.addressing.ledger import load_address_plan
-from topology.language.time_zones import to_local_time
+from topology.language.time_zones import get_cloud_zone, to_local_time
 from topology.load import load_cloud
 from topology.model import Cloud
 
@@ -80,15 +81,17 @@ def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callabl
     cloud = load_cloud(path)
     home = get_state_directory(cloud.name, os.environ)
     stored = load_stored_runs(cloud, path, note, is_offline=request.is_offline)
+    zone = get_cloud_zone(cloud)
     if request.runs:
         plan, plan_files, runs = None, {}, select_runs(stored, request.runs, home.folder)
     else:
         year = request.year or to_local_time(cloud, now).year
         plan = build_year_plan(cloud, year, stored, read_scheduled_runs(home), now)
-        plan_files, runs = write_paper(build_plan_paper(plan), request.folder, f"plan-{plan.year}"), list(plan.runs)
+        plan_files = write_paper(build_plan_paper(plan), request.folder, f"plan-{plan.year}", zone)
+        runs = list(plan.runs)
     run_files = {
         run.name: {
-            name: write_paper(one, request.folder / run.name, name) for name, one in build_run_papers(run).items()
+            name: write_paper(one, request.folder / run.name, name, zone) for name, one in build_run_papers(run).items()
         }
         for run in runs
         if not request.is_plan_only
@@ -106,9 +109,9 @@ def load_stored_runs(cloud: Cloud, path: Path, note: Callable[[Text], None], *, 
     return list_stored_runs(cloud, home, OffSiteHeads(targets, note))
 
 
-def write_paper(paper: Paper, folder: Path, name: str) -> dict[str, str]:
+def write_paper(paper: Paper, folder: Path, name: str, zone: tzinfo | None = UTC) -> dict[str, str]:
     folder.mkdir(parents=True, exist_ok=True)
     files = {lang: folder / f"{name}.{lang}.html" for lang in LANGUAGES}
     for lang, file in files.items():
-        write_atomically(file, render_paper_html(paper, lang), PAPER_MODE)
+        write_atomically(file, localize_times(render_paper_html(paper, lang), lambda: zone), PAPER_MODE)
     return {lang: str(file) for lang, file in files.items()}

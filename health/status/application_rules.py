@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
+from govcloud.times import format_time
 from health.findings import HealthFinding, failed, probe_failure, unknown
 from health.probes.application_agent import InstanceState, describe_instance_state
 from health.probes.gslb import DnsReading
@@ -92,17 +93,18 @@ def _check_dns_answers(view: ApplicationStatusView) -> Iterator[HealthFinding]:
 def _check_jobs(view: ApplicationStatusView) -> Iterator[HealthFinding]:
     for job in view.last_job_runs:
         if job.missed:
+            due = format_time(job.missed)
             yield failed(
                 "",
-                f"the job {job.name} has not run since it was due at {job.missed}: "
-                f"see journalctl -u govcloud-job-{job.name}",
-                f"定时任务 {job.name} 自 {job.missed} 到期后一直未执行：请查看 journalctl -u govcloud-job-{job.name}",
+                f"the job {job.name} has not run since it was due at {due}: see journalctl -u govcloud-job-{job.name}",
+                f"定时任务 {job.name} 自 {due} 到期后一直未执行：请查看 journalctl -u govcloud-job-{job.name}",
             )
         elif not job.has_succeeded:
+            started = format_time(str(job.started))
             yield failed(
                 "",
-                f"the job {job.name} failed at {job.started}: see journalctl -u govcloud-job-{job.name}",
-                f"定时任务 {job.name} 于 {job.started} 执行失败：请查看 journalctl -u govcloud-job-{job.name}",
+                f"the job {job.name} failed at {started}: see journalctl -u govcloud-job-{job.name}",
+                f"定时任务 {job.name} 于 {started} 执行失败：请查看 journalctl -u govcloud-job-{job.name}",
             )
 
 

@@ -25,6 +25,7 @@ from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnkn
 from govcloud.interrupts import allow_interrupts
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
+from govcloud.times import name_time_zone
 from operations.restore.files import FileAccount
 from operations.restore.lock import hold_restore_lock
 from operations.restore.plan import TableComparison
@@ -171,6 +172,7 @@ def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreRe
     try_pull_state(home, service.note)
     folder, run = home.folder / RESTORES_FOLDER, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
+    facts["time_zone"] = name_time_zone(service.cloud.time_zone)
     heads = load_journal_replicas(service.path, service.inventory.registry, service.note).heads_only()
     with (
         hold_restore_lock(home, service.name, service.note, is_test=kind == "rehearsal"),

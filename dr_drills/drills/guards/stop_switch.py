@@ -30,6 +30,7 @@ from govcloud.home import StateDirectory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.polling import poll
 from govcloud.text import Text, make_printable
+from govcloud.times import format_time
 from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import encode_base64
 from inventories.fleet import Fleet
@@ -84,8 +85,8 @@ class StopRequest:
             )
         who = f"{self.operator}@{self.host}"
         return Text(
-            f"{who} stopped all drills at {self.at}" + (f": {self.reason}" if self.reason else ""),
-            f"{who} 于 {self.at} 停止了所有演练" + (f"：{self.reason}" if self.reason else ""),
+            f"{who} stopped all drills at {format_time(self.at)}" + (f": {self.reason}" if self.reason else ""),
+            f"{who} 于 {format_time(self.at)} 停止了所有演练" + (f"：{self.reason}" if self.reason else ""),
         )
 
     def document(self) -> dict[str, str]:

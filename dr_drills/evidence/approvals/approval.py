@@ -15,6 +15,7 @@ from dr_drills.evidence.approvals.signing import find_signing_key, is_signed_by_
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
+from govcloud.times import format_time
 
 APPROVAL_LIFETIME = timedelta(hours=24)
 MAX_CLOCK_SKEW = timedelta(minutes=5)
@@ -193,8 +194,8 @@ def require_valid_approval(
         (
             is_expired,
             Text(
-                f"it was signed at {statement.signed_at} and is only valid for 24 hours from then",
-                f"已过期：签于 {statement.signed_at}，有效 24 小时",
+                f"it was signed at {format_time(statement.signed_at)} and is only valid for 24 hours from then",
+                f"已过期：签于 {format_time(statement.signed_at)}，有效 24 小时",
             ),
         ),
         (statement.text in required.used, Text("another run has already used it", "已被另一次演练使用")),
