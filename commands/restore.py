@@ -58,10 +58,10 @@ BACKUP_COLUMNS = (
 )
 COMPARISON_COLUMNS = (
     Text("database", "数据库"),
-    Text("table", "表"),
+    Text("table or object", "表或对象"),
     Text("restored rows", "恢复出的行数"),
     Text("live rows", "现网行数"),
-    Text("live table", "现网表"),
+    Text("live state", "现网状态"),
 )
 LOAD_TEST_MESSAGES = {
     "database": Text("a dump of the restored data was test-loaded on the primary", "恢复数据的转储已在主库试载入"),
@@ -265,11 +265,14 @@ def _show_comparison(console: Console, report: RestoreReport) -> None:
             for one in copy.tables
             if one.state != "same"
         )
-        same, total = sum(one.state == "same" for one in copy.tables), len(copy.tables)
+        same = sum(one.state == "same" for one in copy.tables)
+        total = sum(one.state == "same" or (one.restored_rows, one.live_rows) != (None, None) for one in copy.tables)
         console.say(title)
-        if same < total:
+        if same < len(copy.tables):
             console.print_table(Table(COMPARISON_COLUMNS, tuple(rows)))
         console.say(Text(f"{same:,} of {total:,} tables are the same", f"{total:,} 个表中有 {same:,} 个相同"))
+        if others := len(copy.tables) - total:
+            console.say(Text(f"{others:,} other object(s) differ", f"另有 {others:,} 个其他对象不一致"))
         if copy.loaded:
             console.say(LOAD_TEST_MESSAGES[copy.loaded])
     if report.files:

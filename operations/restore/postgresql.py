@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
+from shlex import quote
 from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
@@ -17,24 +18,39 @@ from operations.restore.host_step import start_step
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
     BaseBackup,
-    DatabaseStats,
-    RestoreChange,
+    TableComparison,
     TableStats,
     WalHead,
     compare_tables,
     compute_plan_digest,
     compute_sample_share,
-    plan_changes,
     plan_rehearsal_load,
     select_requested,
+)
+from operations.restore.postgresql_plan import (
+    DatabaseSurvey,
+    PutBack,
+    add_definitions,
+    compare_surveys,
+    plan_database,
+    plan_table,
 )
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
-from operations.restore.service import RestoreService
+from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
 from operations.restore.transfer import build_unchanged_error, build_unknown_outcome_error, may_have_committed
 
+Surveys = dict[str, DatabaseSurvey]
 SHARES_SCRATCH = False
+DEFINITIONS_STAY = Text(
+    "--table restores rows only; use --database to restore the table's indexes, constraints, triggers and grants too",
+    "--table 只恢复数据；如需同时恢复该表的索引、约束、触发器和授权，请使用 --database",
+)
+UNLOGGED_ROWS_STAY = Text(
+    "backups have no rows of unlogged tables, so a put-back leaves them their present rows",
+    "备份不含 unlogged 表的数据，放回时此类表保留现有数据",
+)
 list_backups = RestoreService.list_backups
 
 
@@ -56,22 +72,43 @@ def compare_databases(
     if primary is None and request.put_back:
         raise build_no_primary_error(service)
     request = replace(request, database=database)
-    scratch = _open_first_scratch_copy(service, request, _flush_wal(service, primary) if primary else None, stack)
+    head = _flush_wal(service, primary) if primary else None
+    scratch = _open_first_scratch_copy(service, request, head, stack)
     service.note(Text("comparing with the live data", "正在与现网数据比对"))
-    restored, live = _checksum_both_sides(service, scratch, primary, database, request.table)
-    report.copies.append(_build_copy_result(scratch, request.at, began, restored, live))
+    database, table = _find_table(service, scratch, request) if request.table else (request.database, "")
+    found, present = _ask_both_sides(service, scratch, primary, "survey", database, table)
+    select_requested(found, database, "")
+    restored, live = ({name: DatabaseSurvey(**own) for name, own in side.items()} for side in (found, present or {}))
+    comparisons = [
+        row
+        for name, then in restored.items()
+        for row in compare_surveys(name, then, live.get(name, DatabaseSurvey()) if primary else None)
+    ]
+    report.copies.append(_build_copy_result(scratch, request.at, began, comparisons))
     if request.keep:
         psql = ("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-h", scratch.socket)
         first = min(restored, key=lambda name: name == MAINTENANCE_DATABASE)
         report.logins.append(service.format_login_command(scratch.host, *psql, first))
-    todo = _plan_put_back(service, request, restored, live)
+    if primary is None or head is None:
+        what = Text(
+            "the backup was restored but not compared, because no primary is reachable", "已恢复但未比对：主库不可达"
+        )
+        raise OutcomeUnknown(what, code="restore-not-compared")
+    try:
+        todo = list(_plan_put_back(service, scratch, primary, table, restored, live, comparisons))
+    except GateRefused as error:
+        if request.put_back:
+            raise
+        service.note(Text(error.say("en"), error.say("zh")))
+        todo = []
     entries = [
         PlannedChange(action=one.action, second_person=one.overwrites, database=one.database, table=request.table)
         for one in todo
     ]
     report.changes += entries
     digest = compute_plan_digest(service.name, request.at, todo) if todo else None
-    return ComparedDatabase(digest, partial(_put_back, service, scratch, list(zip(todo, entries, strict=True)), report))
+    changes = list(zip(todo, entries, strict=True))
+    return ComparedDatabase(digest, partial(_put_back, service, scratch, head, changes, report))
 
 
 def _open_first_scratch_copy(
@@ -97,27 +134,52 @@ def _open_first_scratch_copy(
     raise failed
 
 
-def _plan_put_back(
-    service: RestoreService, request: RestoreRequest, restored: DatabaseStats, live: DatabaseStats | None
-) -> list[RestoreChange]:
-    if live is None:
-        what = Text(
-            "the backup was restored but not compared, because no primary is reachable", "已恢复但未比对：主库不可达"
+def _find_table(service: RestoreService, scratch: ScratchCopy, request: RestoreRequest) -> tuple[str, str]:
+    """Return the database and the SQL name of the restored table that the user means. Raises InputInvalid."""
+    argv = "survey", "find_table", scratch.socket, request.database, request.table
+    found = service.run_tool(scratch.host, *argv, seconds=LONG_TASK_TIMEOUT_S)
+    select_requested({database: {table: {}} for database, table in found}, request.database, request.table)
+    if len(found) > 1:
+        names = [table for _, table in found]
+        raise InputInvalid(
+            Text(f"this name matches several tables: {', '.join(names)}", f"该名称对应多个表：{'、'.join(names)}"),
+            code="restore-table-ambiguous",
+            where=request.table,
+            fix=Text(f"name one in full, as in --table {quote(names[0])}", f"请写出全名，如 --table {quote(names[0])}"),
         )
-        raise OutcomeUnknown(what, code="restore-not-compared")
-    try:
-        return plan_changes(restored, live, request.table)
-    except GateRefused as error:
-        if request.put_back:
-            raise
-        service.note(Text(error.say("en"), error.say("zh")))
-        return []
+    return found[0][0], found[0][1]
+
+
+def _plan_put_back(
+    service: RestoreService,
+    scratch: ScratchCopy,
+    primary: str,
+    table: str,
+    restored: Surveys,
+    live: Surveys,
+    comparisons: list[TableComparison],
+) -> Iterator[PutBack]:
+    """Yield the changes, and add the objects that come back with a dropped table to `comparisons`."""
+    for name, then in restored.items():
+        change = plan_table(name, table, then, live.get(name)) if table else plan_database(name, then, live.get(name))
+        if change and change.action == "create-table":
+            objects, present = _ask_both_sides(service, scratch, primary, "dependencies", name)
+            change = add_definitions(change, then.definitions, objects, present)
+            others = (label for label in change.created if label not in then.definitions)
+            comparisons += (TableComparison(name, label, "missing", None, None) for label in others)
+        elif table and then.definitions != live[name].definitions:
+            service.note(DEFINITIONS_STAY)
+        if then.unlogged:
+            service.note(UNLOGGED_ROWS_STAY)
+        if change:
+            yield change
 
 
 def _put_back(
     service: RestoreService,
     scratch: ScratchCopy,
-    changes: list[tuple[RestoreChange, PlannedChange]],
+    head: WalHead,
+    changes: list[tuple[PutBack, PlannedChange]],
     report: RestoreReport,
     before_swap: Callable[[], None] = lambda: None,
 ) -> None:
@@ -126,6 +188,8 @@ def _put_back(
     for change, entry in changes:
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
         request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
+        if change.lost_sequences:
+            request["issued"] += _read_issued_values(service, scratch, head, change.lost_sequences)
         if not entry.table:
             request |= _describe_database(service, scratch, change.database) | {"keeps_leases": True}
         entry.state = "unknown"
@@ -136,6 +200,21 @@ def _put_back(
             entry.state = "not-done"
             raise
         entry.state = "done"
+
+
+def _read_issued_values(service: RestoreService, scratch: ScratchCopy, head: WalHead, files: dict[str, str]) -> Any:
+    service.note(Text("reading the last values of lost sequences from the WAL", "正在从 WAL 读取已丢失序列的最后取值"))
+    with start_step(service, scratch.host, "survey", "issued", scratch.socket) as step:
+        step.send({"head": asdict(head), "files": files})
+        found = step.receive()
+    if not found["is_complete"]:
+        service.note(
+            Text(
+                f"the WAL archive has a gap after --at, so these sequences may repeat values: {', '.join(files)}",
+                f"WAL 归档在 --at 之后存在缺口，以下序列可能重复发号：{'、'.join(files)}",
+            )
+        )
+    return found["issued"]
 
 
 def copy_to_primary(
@@ -159,7 +238,9 @@ def copy_to_primary(
             start_step(service, scratch.host, "migrate", "offer") as sender,
             start_step(service, primary, "migrate", "pull") as loader,
         ):
-            sender.send(source | wanted | {"peer": primary, "share": request.get("share")})
+            sender.send(
+                source | wanted | {"peer": primary, "share": request.get("share"), "created": request.get("created")}
+            )
             loader.send(request | {"source": source | sender.receive()})
             loader.receive()
             before_swap()
@@ -188,15 +269,15 @@ def _flush_wal(service: RestoreService, primary: str) -> WalHead:
     return WalHead(**service.run_tool(primary, "tables", "flush"))
 
 
-def _checksum_both_sides(
-    service: RestoreService, scratch: ScratchCopy, primary: str | None, database: str, table: str
-) -> tuple[DatabaseStats, DatabaseStats | None]:
-    """Return the restored and the live tables, which the two hosts read at the same time."""
+def _ask_both_sides(
+    service: RestoreService, scratch: ScratchCopy, primary: str | None, verb: str, *argv: str
+) -> tuple[Any, Any]:
+    """Return the answers about the restored and the live data, which the two hosts read at the same time."""
     with ExitStack() as stack:
-        argv = "tables", "supervise", "survey", "", database, table
-        live = stack.enter_context(start_step(service, primary, *argv)) if primary else None
-        restored = _compute_checksums(service, scratch.host, "survey", scratch.socket, database, table)
-        return select_requested(restored, database, table), live.receive() if live else None
+        live = stack.enter_context(start_step(service, primary, "survey", verb, "", *argv)) if primary else None
+        with start_step(service, scratch.host, "survey", verb, scratch.socket, *argv) as restored:
+            found = restored.receive()
+        return found, live.receive() if live and found else None
 
 
 def _compute_checksums(service: RestoreService, host: str, *argv: str) -> Any:
@@ -204,11 +285,8 @@ def _compute_checksums(service: RestoreService, host: str, *argv: str) -> Any:
         return step.receive()
 
 
-def _build_copy_result(
-    scratch: ScratchCopy, at: datetime, began: float, restored: DatabaseStats, live: DatabaseStats | None
-) -> RestoredCopy:
-    seconds = round(time.monotonic() - began, 1)
-    return RestoredCopy(scratch.host, scratch.backup, at.isoformat(), seconds, compare_tables(restored, live))
+def _build_copy_result(scratch: ScratchCopy, at: datetime, began: float, tables: list[TableComparison]) -> RestoredCopy:
+    return RestoredCopy(scratch.host, scratch.backup, at.isoformat(), round(time.monotonic() - began, 1), tables)
 
 
 def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
@@ -261,7 +339,9 @@ def _verify_repository(
                 **_compute_checksums(service, host, "survey", scratch.socket, mark.database, ""),
             }
             report.copies.append(
-                copy := _build_copy_result(scratch, mark.at, began, restored, {mark.database: mark.tables})
+                copy := _build_copy_result(
+                    scratch, mark.at, began, compare_tables(restored, {mark.database: mark.tables})
+                )
             )
             if mark.database not in compared:  # the dump is the same at every repository
                 try:

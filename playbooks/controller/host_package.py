@@ -57,6 +57,7 @@ PROGRAMS = {
     "restore_load.py": (SYSTEM, "backup.restore_load"),
     "restore_migrate.py": (SYSTEM, "backup.restore_migrate"),
     "restore_scratch.py": (SYSTEM, "backup.restore_scratch"),
+    "restore_survey.py": (SYSTEM, "backup.restore_survey"),
     "restore_tables.py": (SYSTEM, "backup.restore_tables"),
     "tenant_watch.py": (PATRONI, "database.tenant_watch"),
 }

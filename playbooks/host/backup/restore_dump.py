@@ -17,7 +17,8 @@ from playbooks.host.backup.restore_objects import (
     select_references,
 )
 from playbooks.host.backup.restore_process import Failed, run, start
-from playbooks.host.backup.restore_tables import SESSION, TABLES, Server, literal
+from playbooks.host.backup.restore_rules import build_text_array
+from playbooks.host.backup.restore_tables import RELATIONS, SESSION, TABLES, Server, literal
 from playbooks.host.paths import PROGRAMS
 
 SAMPLE_ROWS, MIN_SAMPLE_PAGES = 100, 3
@@ -35,25 +36,39 @@ WHERE own ->> 'partitioned' = 'false' AND columns IS NOT NULL AND NOT EXISTS (
 """
 
 
+def list_dump_options(server: Server, database: str, *, with_sequences: bool = True) -> tuple[str, list[str]]:
+    """Return the encoding in which to dump a database's rows, and the options that pg_dump needs for them.
+
+    A UTF8 database is dumped as SQL_ASCII, which means no validation: invalid bytes that an earlier load has left must
+    not prevent a restore. A restored copy has no position for unlogged sequences, and pg_dump may fail to read them.
+    """
+    omitted = "relpersistence = 'u'" if with_sequences else "relpersistence <> 't'"
+    query = f"SHOW server_encoding; SELECT oid::regclass FROM pg_class WHERE relkind = 'S' AND {omitted}"
+    stored, *sequences = server.ask(query, database).splitlines()
+    encoding = "SQL_ASCII" if stored == "UTF8" else "UTF8"
+    return encoding, ["--no-blobs", f"--encoding={encoding}", *(f"--exclude-table-data={name}" for name in sequences)]
+
+
 def dump(socket: str, database: str, action: str, *tables: str) -> None:
     """Dump a restored database, some tables, its large objects or sample rows as SQL to standard output, and exit.
 
-    A sample takes, in place of tables, the share of the rows that it should have.
+    Of tables, only the rows are dumped. A sample takes, in place of tables, the share of the rows that it should have.
+    The action `keep-rows` reads the live database.
     """
     server = Server(socket)
     pg_dump = [str(PROGRAMS / "pg_dump"), *server.address(database), "--no-subscriptions", "--encoding=UTF8"]
     if action == "rehearse-sample":
         _dump_sample(server, database, pg_dump, float(tables[0]) if tables else 0)
         sys.exit(0)
-    options = ["--no-blobs", *(f"--table={table}" for table in tables)]
-    if action == "replace-rows":
-        sequences = server.ask("SELECT oid::regclass FROM pg_class WHERE relkind = 'S'", database).splitlines()
-        options += ["--data-only", *(f"--exclude-table-data={sequence}" for sequence in sequences)]
-    references, reader = [] if tables else [ALL_OBJECTS], server.build_reader(database, is_copy=True)
-    for table in tables:
-        queries = select_references(table, server.describe_tables(database, table)[table]["references"] or ())
+    reader = server.build_reader(database, is_copy=action != "keep-rows")
+    references = [] if tables else [ALL_OBJECTS]
+    chosen = f"{RELATIONS} AND c.oid = ANY ({build_text_array(tables)}::regclass[])"
+    for table, own in json.loads(server.ask(chosen, database)).items() if tables else ():
+        queries = select_references(table, own["references"] or ())
         references += (reader.confine_query(table, query, "oid") for query in queries)
     if action != "objects":
+        _, options = list_dump_options(server, database, with_sequences=action not in {"replace-rows", "keep-rows"})
+        options += ["--data-only", *(f"--table={table}" for table in tables)] if tables else []
         _forward_output([*pg_dump, *options])
     if references:
         _dump_objects(server, database, reader.preamble, references)
@@ -75,7 +90,7 @@ def _dump_objects(server: Server, database: str, preamble: str, references: Sequ
         while not ended.wait(HEARTBEAT_SECONDS):
             write("\n")
 
-    write(REQUIRE_OBJECT)
+    write(f"SET client_encoding = UTF8; {REQUIRE_OBJECT}")
     Thread(target=send_heartbeats, daemon=True).start()
     script = SESSION + preamble + COPY_SCRIPT.format(select_objects(references))
     with start([*server.psql(database), "-v", "FETCH_COUNT=100"]) as psql:

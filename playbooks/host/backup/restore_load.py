@@ -12,7 +12,7 @@ import sys
 import tempfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
 from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -20,6 +20,9 @@ from typing import Any, BinaryIO
 from playbooks.host.backup.restore_access import DatabaseAccess, find_loading_owner, open_access
 from playbooks.host.backup.restore_leases import freeze_leases
 from playbooks.host.backup.restore_process import LOAD_SETTINGS, SET_TEXT_FORM, Failed, format_options, kill_on_stall
+from playbooks.host.backup.restore_rules import RESUME_RULES, build_suspension, build_text_array
+from playbooks.host.backup.restore_sequences import build_advance, build_advance_past_rows, read_last_values
+from playbooks.host.backup.restore_session import open_session
 from playbooks.host.backup.restore_tables import (
     KEPT,
     LIVE,
@@ -57,13 +60,15 @@ WHERE contype = 'f' AND conparentid = 0 AND ARRAY[conrelid, confrelid]::regclass
     && (ARRAY(SELECT relid FROM pg_partition_ancestors({table})) || {table}::regclass) \\gexec
 ROLLBACK TO checked;
 """
-# Sequences only move forward: no number is issued twice.
-SEQUENCES = """
-SELECT format('SELECT setval(%1$L, max(%2$I)) FROM %3$s HAVING max(%2$I) >= (SELECT last_value FROM %1$s)',
-    seqrelid::regclass, attname, attrelid::regclass)
-FROM pg_depend JOIN pg_sequence ON classid = 'pg_class'::regclass AND objid = seqrelid AND seqincrement > 0
-JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid AND atttypid::regtype::text ~ 'int$|^integer$'
-WHERE attrelid = {table}::regclass \\gexec
+# A copy of rows that a policy hides from the owner must hide them, too.
+HIDE_KEPT_ROWS = """
+SELECT format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY', name) FROM unnest({kept}) AS name
+WHERE EXISTS (SELECT FROM pg_class WHERE oid = ANY ({tables}::regclass[]) AND relforcerowsecurity) \\gexec
+"""
+# Views that belong to an operator are not the application's to refresh.
+REFRESH_VIEWS = """
+SELECT format('REFRESH MATERIALIZED VIEW %s', c.oid::regclass) FROM unnest({}) WITH ORDINALITY AS views (name, number)
+JOIN pg_class c ON c.oid = to_regclass(name) WHERE pg_has_role(relowner, 'USAGE') ORDER BY number \\gexec
 """
 # The dump comments on each extension, which only the extension's owner may do.
 LEND_EXTENSION = "UPDATE pg_extension SET extowner = {owner} WHERE extname = {name};"
@@ -122,7 +127,10 @@ def build_checksum_checks(tables: dict[str, Any]) -> str:
 
 def run_in_transaction(server: Server, request: dict[str, Any], before: str, dump: Iterable[bytes], after: str) -> None:
     """Run the SQL script `before`, the dump and a closing SQL script in one transaction of the request's database."""
-    first, last = f"{SESSION} BEGIN;\n{before}\n", f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n"
+    first, last = (
+        f"{SESSION} SET array_nulls = on; BEGIN;\n{before}\n",
+        f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n",
+    )
     with open_access(server, request["database"], request) as access:
         feed_program(server, access, access.psql, chain([first.encode()], dump, [last.encode()]))
 
@@ -160,13 +168,29 @@ def build_kept_name(prefix: str, name: str) -> str:
     return f"{prefix}_{plain}"[:63]
 
 
+def load_tables(server: Server, request: dict[str, Any], before: str, dump: Iterable[bytes], checks: str) -> None:
+    """Load tables into the live database and verify them. Then update the sequences and views that depend on them."""
+    tables = request["tables"]
+    filled = [name for name in tables if not tables[name]["partitioned"]]
+    before = f"{build_suspension(filled, [*tables, *request.get('ancestors', ())])}{before}"
+    after = (
+        f"SET client_encoding = UTF8; {OWNER_SEARCH_PATH.decode()}{RESUME_RULES}{checks}"
+        + REFRESH_VIEWS.format(build_text_array(request.get("refreshed", ())))
+        + build_checksum_checks(tables)
+        + build_advance(request.get("issued", ()))
+    )
+    run_in_transaction(server, request, before, dump, after)
+
+
 def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
     """Replace the rows of live tables with the dump's rows.
 
-    The tables are not re-created, so views, grants and foreign keys stay attached. Readers are not blocked.
+    The tables are not re-created, so views, grants and foreign keys stay attached. Readers are not blocked, unless a
+    table has a NOT VALID check.
     """
     tables, kept = request["tables"], []
     before = f"LOCK TABLE {', '.join(tables)} IN EXCLUSIVE MODE; SET LOCAL session_replication_role = replica;\n"
+    related = build_text_array([*tables, *request.get("ancestors", ())])
     for number, name in enumerate((name for name in tables if not tables[name]["partitioned"]), 1):
         if request["overwrites"]:
             kept.append(f"{KEPT}." + build_kept_name(f"t{request['stamp']}_{number}", name))
@@ -174,13 +198,14 @@ def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes])
             before += f"DELETE FROM ONLY {name};\n"
         else:
             before += build_assertion(f"NOT EXISTS (TABLE ONLY {name})", f"{name} is no longer empty")
-    checks = "".join(script.format(table=literal(name)) for script in (FOREIGN_KEYS, SEQUENCES) for name in tables)
-    run_in_transaction(server, request, before, dump, build_checksum_checks(tables) + checks)
+    checks = HIDE_KEPT_ROWS.format(kept=build_text_array(kept), tables=related)
+    checks += "".join(FOREIGN_KEYS.format(table=literal(name)) + build_advance_past_rows(name) for name in tables)
+    load_tables(server, request, before, dump, checks)
     return kept
 
 
 def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
-    run_in_transaction(server, request, "", dump, build_checksum_checks(request["tables"]))
+    load_tables(server, request, "", dump, "")
     return []
 
 
@@ -216,19 +241,18 @@ def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes])
         run_in_transaction(server, request | {"database": STAGING}, "", dump, build_final_checks(request["tables"]))
 
 
-def end_sessions(server: Server, database_oid: str, last: int) -> None:
-    """Terminate the sessions of a database that is being renamed.
+def end_other_sessions(server: Server, database_oid: str, spared: int) -> bool:
+    """Terminate the sessions of a database that is being renamed, except the one with the PID `spared`.
 
-    The session with the PID `last` is terminated only when no other session can commit any more.
+    Returns whether no other session exists or can begin any more.
     """
-    sessions = f"FROM pg_stat_activity WHERE datid = {database_oid}"
     is_renaming = f"classid = 'pg_database'::regclass AND objid = {database_oid} AND mode = 'AccessExclusiveLock'"
-    server.ask(
-        f"SELECT pg_terminate_backend(pid) {sessions} AND pid <> {last};"
-        f"SELECT EXISTS (SELECT FROM pg_locks WHERE {is_renaming} AND granted) AS is_closed \\gset\n"
-        f"SELECT pg_terminate_backend(pid) {sessions} AND :'is_closed' AND pid = {last}"
-        f" AND NOT EXISTS (SELECT {sessions} AND pid <> {last})"
+    answer = server.ask(
+        f"SELECT EXISTS (SELECT FROM pg_locks WHERE {is_renaming} AND granted);"
+        f"SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
+        f" WHERE datid = {database_oid} AND pid <> {spared}"
     )
+    return answer.split() == ["t", "0"]
 
 
 def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
@@ -243,25 +267,31 @@ def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]
 def swap_staging(server: Server, request: dict[str, Any]) -> list[str]:
     """Swap the staging database with the live database by renaming both in one transaction.
 
-    With `keeps_leases`, the new database gets the leases and job records that the live one has at the swap.
+    With `keeps_leases`, the new database gets the leases and job records that the live one has at the swap. With
+    `sequence_oids`, its sequences move past the values that the live ones have issued by then.
     """
     name = request["database"]
-    kept = [build_kept_name(f"{KEPT}_{request['stamp']}", name)] if request["overwrites"] else []
-    renames = [*((identifier(name), new) for new in kept), (STAGING, identifier(name))]
-    script = "".join(f"ALTER DATABASE {old} RENAME TO {new};" for old, new in renames)
-    old = server.ask(f"SELECT oid FROM pg_database WHERE datname = {literal(name)}")
-    freezing = freeze_leases(server, name) if kept and old and request.get("keeps_leases") else nullcontext()
-    with freezing as leases, ThreadPoolExecutor() as pool:
-        if leases:
-            run_in_transaction(
-                server, request | {"database": STAGING}, leases.preamble, adapt_header(iter([leases.dump])), ""
-            )
+    rename_staging = f"ALTER DATABASE {STAGING} RENAME TO {identifier(name)}"
+    if not request["overwrites"]:
+        server.ask(rename_staging)
+        return []
+    kept = build_kept_name(f"{KEPT}_{request['stamp']}", name)
+    with ThreadPoolExecutor() as pool, open_session(server, name) as last, open_session(server, "postgres") as renaming:
+        old = last.ask("SELECT oid FROM pg_database WHERE datname = current_database()")
+        if request.get("keeps_leases") and (leases := freeze_leases(server, name, last)):
+            dump = adapt_header(iter([leases.dump]))
+            run_in_transaction(server, request | {"database": STAGING}, leases.preamble, dump, "")
         # The rename holds back new sessions while it waits for the existing ones to end.
-        renaming = pool.submit(server.ask, f"BEGIN; {script} COMMIT;")
-        while kept and old and wait([renaming], 0.2).not_done:
-            end_sessions(server, old, leases.holder if leases else 0)
-        renaming.result()
-    return kept
+        closing = pool.submit(renaming.ask, f"BEGIN; ALTER DATABASE {identifier(name)} RENAME TO {kept}")
+        while wait([closing], 0.05).not_done and not end_other_sessions(server, old, last.pid):
+            pass
+        issued = read_last_values(last, request) if "sequence_oids" in request else []
+        last.close()
+        closing.result()
+        if issued:
+            server.ask(f"SET synchronous_commit = off; {build_advance(issued)}", STAGING)  # the swap's commit follows
+        renaming.ask(f"{rename_staging}; COMMIT")
+    return [kept]
 
 
 def rehearse_load(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:

@@ -9,35 +9,40 @@ from collections.abc import Iterator
 from typing import Any
 
 from playbooks.host.backup.restore_access import needs_superuser
+from playbooks.host.backup.restore_definitions import build_definition_scripts, checksum_definitions
+from playbooks.host.backup.restore_dump import list_dump_options
 from playbooks.host.backup.restore_reader import TableReader
 from playbooks.host.backup.restore_stream import PartServer, open_listener
 from playbooks.host.backup.restore_supervision import open_channel
-from playbooks.host.backup.restore_tables import OBJECT_BYTES, SESSION, TABLES, Server
+from playbooks.host.backup.restore_tables import OBJECT_BYTES, RELATIONS, SESSION, Server
 from playbooks.host.paths import PROGRAMS, locate_program
 
 LARGE_TABLE_BYTES = 8 << 20
 SLICE_BYTES = 128 << 20
 """Each slice is one transaction, whose commit waits for the standby. That bounds the lag that other databases feel."""
 # An enum's hash depends on its OIDs, so a row may belong to another hash partition in the new database. The limit
-# bounds the command line of pg_dump.
+# bounds the command line of pg_dump. Materialized views are copied too, because a refresh can give other rows.
 LARGE_TABLES = f"""
 SELECT coalesce(json_agg(large), '[]') FROM (
-SELECT name, columns, own -> 'is_binary' AS is_binary, (own ->> 'row_bytes')::bigint AS bytes,
+SELECT name, columns, own -> 'is_binary' AS is_binary, relkind = 'm' AS is_view,
+    (own ->> 'row_bytes')::bigint AS bytes,
     pg_relation_size(name) / current_setting('block_size')::int AS pages,
     CASE WHEN EXISTS (SELECT FROM pg_partition_ancestors(name) JOIN pg_partitioned_table ON partrelid = relid
         WHERE partstrat = 'h') THEN pg_partition_root(name)::text ELSE name END AS target
-FROM json_each(({TABLES})) AS tables (name, own), LATERAL (
+FROM json_each(({RELATIONS} AND relpersistence = 'p' AND relispopulated)) AS tables (name, own)
+JOIN pg_class c ON c.oid = name::regclass, LATERAL (
     SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns
     FROM pg_attribute WHERE attrelid = name::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
 ) AS listed
-WHERE (own ->> 'row_bytes')::bigint > {LARGE_TABLE_BYTES} AND columns IS NOT NULL ORDER BY bytes DESC LIMIT 5000
+WHERE (relkind = 'm' OR (own ->> 'row_bytes')::bigint > {LARGE_TABLE_BYTES}) AND columns IS NOT NULL
+ORDER BY is_view DESC, bytes DESC LIMIT 5000
 ) AS large
 """
 
 
-def slice_table(reader: TableReader, table: dict[str, Any]) -> Iterator[tuple[str, str]]:
+def slice_table(reader: TableReader, table: dict[str, Any], options: str) -> Iterator[tuple[str, str]]:
     """Yield the COPY statements that read and write each range of a table's pages."""
-    pages, options = table["pages"], "(FORMAT binary)" if table["is_binary"] else ""
+    pages = table["pages"]
     step = pages // (table["bytes"] // SLICE_BYTES + 1) + 1
     for first in range(0, pages, step):
         rows = f"WHERE ctid >= '({first},0)' AND ctid < '({first + step},0)'"
@@ -61,16 +66,31 @@ def plan_parts(request: dict[str, Any]) -> tuple[dict[str, Any], dict[str, list[
 
     if not request["action"].endswith("-database"):
         selection = [str(request["share"])] if request.get("share") else request["tables"]
-        return {"script": add_part(*dump, request["action"], *selection)}, commands
+        parts: dict[str, Any] = {"script": add_part(*dump, request["action"], *selection)}
+        if request["action"] == "create-table":
+            labels = request.get("created") or checksum_definitions(server, database, selection)
+            parts["before"], parts["after"] = build_definition_scripts(server, database, set(labels))
+        return parts, commands
     large = json.loads(server.ask(f"SET jit = off; {LARGE_TABLES}", database))
-    options = ["--format=custom", "--compress=0", "--no-subscriptions", "--no-blobs", "--encoding=UTF8"]
+    encoding, options = list_dump_options(server, database)
+    options += "--format=custom", "--compress=0", "--no-subscriptions"
     options += (f"--exclude-table-data={table['name']}" for table in large)
     reader, scan = server.build_reader(database, is_copy=True), "SET enable_tidscan = on; SET enable_seqscan = off"
     psql = [*server.psql(database), "-c", f"{SESSION} SET jit = off; {scan}", "-c", reader.preamble]
+    slices, text_slices = {}, {}
+    for table in large:
+        forms = f"(ENCODING {encoding})", "(FORMAT binary)"
+        for text, binary in zip(*(slice_table(reader, table, form) for form in forms), strict=True):
+            read, write = binary if table["is_binary"] else text
+            slices[token := add_part(*psql, "-c", read)] = write
+            if table["is_binary"]:
+                text_slices[token] = add_part(*psql, "-c", text[0]), text[1]
     return {
         "archive": add_part(str(PROGRAMS / "pg_dump"), *server.address(database), *options),
         "objects": add_part(*dump, "objects") if server.ask(OBJECT_BYTES, database) else None,
-        "slices": {add_part(*psql, "-c", read): write for table in large for read, write in slice_table(reader, table)},
+        "slices": slices,
+        "text_slices": text_slices,
+        "views": [table["name"] for table in large if table["is_view"]],
     }, commands
 
 

@@ -7,16 +7,18 @@ the live one's name only when all its checksums match.
 from __future__ import annotations
 
 import os
-import re
+import sys
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import chain
 from typing import IO, Any
 
 from playbooks.host.backup.restore_access import DatabaseAccess, open_access
+from playbooks.host.backup.restore_definitions import PG_RESTORE, list_entries, locate_file
 from playbooks.host.backup.restore_load import (
     ACTIONS,
     DROP_STAGING,
@@ -31,22 +33,25 @@ from playbooks.host.backup.restore_load import (
     require_space,
     swap_staging,
 )
-from playbooks.host.backup.restore_process import RESTORE_PROCESSES, run
+from playbooks.host.backup.restore_process import RESTORE_PROCESSES, Failed, run, start
+from playbooks.host.backup.restore_rules import build_text_array
+from playbooks.host.backup.restore_sequences import build_advance
 from playbooks.host.backup.restore_stream import fetch_part
 from playbooks.host.backup.restore_supervision import ControllerChannel, Progress, open_channel
 from playbooks.host.backup.restore_tables import SESSION, STAGING, ScanMeter, Server, literal
-from playbooks.host.paths import PROGRAMS
+from playbooks.host.paths import locate_program
 
 LOAD_SESSIONS = max(2, RESTORE_PROCESSES // 2)
-PG_RESTORE = str(PROGRAMS / "pg_restore")
 # Privileges wait for the second pass, because the owner may have revoked its own.
 FIRST_PASS = ("--section=pre-data", "--section=data", "--no-acl")
-
-
-def _locate_file(file: IO[bytes]) -> str:
-    """Return a path to a file without a name, which not even kill -9 leaves behind."""
-    file.flush()
-    return f"/proc/{os.getpid()}/fd/{file.fileno()}"
+PARSING = ("xmloption=content", "array_nulls=on")
+# No statement writes given rows into a materialized view. Its storage is that of a table, so it is marked as one in the
+# staging database for as long as COPY runs. Its checksum is verified afterwards.
+OPEN_VIEWS = """
+UPDATE pg_class SET relkind = 'r', relhasrules = false, relispopulated = true
+WHERE oid = ANY ({}::regclass[]) AND relkind = 'm' RETURNING oid
+"""
+CLOSE_VIEWS = "UPDATE pg_class SET relkind = 'm', relhasrules = true WHERE oid IN ({})"
 
 
 def save_archive(chunks: Iterable[bytes], file: IO[bytes]) -> str:
@@ -56,11 +61,7 @@ def save_archive(chunks: Iterable[bytes], file: IO[bytes]) -> str:
     header, statement = file.read(HEADER_BYTES), EMPTY_SEARCH_PATH.strip()
     file.seek(0)
     file.write(header.replace(statement, b"RESET search_path;".ljust(len(statement)), 1))
-    return _locate_file(file)
-
-
-def list_entries(archive: str, *options: str) -> list[str]:
-    return re.findall(r"^\d+;", run([PG_RESTORE, "--list", *options, archive]), re.MULTILINE)
+    return locate_file(file)
 
 
 def restore_archive(server: Server, access: DatabaseAccess, *options: str) -> None:
@@ -77,24 +78,62 @@ def run_concurrently(jobs: Iterable[Callable[[], None]]) -> None:
         pool.shutdown(wait=False, cancel_futures=True)
 
 
+@contextmanager
+def open_views_for_copy(server: Server, names: list[str]) -> Iterator[None]:
+    oids = server.ask(OPEN_VIEWS.format(build_text_array(names)), STAGING).split() if names else ()
+    yield
+    if oids:
+        server.ask(CLOSE_VIEWS.format(", ".join(oids)), STAGING)
+
+
+def load_slice(copy: Callable[[str, str], None], source: dict[str, Any], token: str) -> None:
+    try:
+        copy(token, source["slices"][token])
+    except Failed as failed:
+        # Unlike the text format, the binary one rejects the invalid bytes that a table may already have.
+        if "invalid byte sequence" not in str(failed) or token not in source["text_slices"]:
+            raise
+        copy(*source["text_slices"][token])
+
+
+def dump_live_rows(server: Server, database: str, tables: list[str]) -> Iterator[bytes]:
+    argv = [sys.executable, str(locate_program("restore_scratch.py")), "dump", server.socket, database, "keep-rows"]
+    with start([*argv, *tables]) as dump:
+        assert dump.stdout and dump.stderr  # noqa: PT018 - narrows their types
+        yield from adapt_header(iter(partial(os.read, dump.stdout.fileno(), 1 << 16), b""))
+        errors = dump.stderr.read().strip()
+        if dump.wait():
+            raise Failed(f"the unlogged tables of {database} cannot be read: {errors}")
+
+
 def fill_staging(server: Server, login: DatabaseAccess, request: dict[str, Any]) -> None:
     """Load the schema and small tables, then large tables and objects, then indexes and constraints, and verify all."""
     source, path = request["source"], server.ask(OWNER_SEARCH_PATH.decode(), STAGING)
     # These override the settings that the owner gave the database.
     settings = f"search_path={path}", "role=none", "default_transaction_read_only=off", "idle_session_timeout=0"
-    access = replace(login, settings=(*login.settings, *settings, "client_min_messages=error", "xmloption=content"))
+    access = replace(login, settings=(*login.settings, *settings, "client_min_messages=error", *PARSING))
     feed, psql = partial(feed_program, server, access), [*access.psql, "-c", SESSION, "-c", "RESET search_path"]
-    jobs = [partial(feed, [*psql, "-c", copy], fetch_part(source, token)) for token, copy in source["slices"].items()]
+    script = [*psql, "--single-transaction", "-f", "-"]
+
+    def copy(token: str, statement: str) -> None:
+        feed([*psql, "-c", statement], fetch_part(source, token))
+
+    jobs = [partial(load_slice, copy, source, token) for token in source["slices"]]
     if source["objects"]:
-        jobs.insert(0, partial(feed, [*psql, "--single-transaction", "-f", "-"], fetch_part(source, source["objects"])))
+        jobs.insert(0, partial(feed, script, fetch_part(source, source["objects"])))
     with tempfile.TemporaryFile(dir=server.ask("SHOW data_directory")) as file, tempfile.TemporaryFile() as rest:
         archive = save_archive(fetch_part(source, source["archive"]), file)
         restore_archive(server, access, "--single-transaction", *FIRST_PASS, archive)
-        run_concurrently(jobs)
+        with open_views_for_copy(server, source["views"]):
+            run_concurrently(jobs)
+        if request.get("carried"):
+            feed(script, dump_live_rows(server, request["database"], request["carried"]))
         loaded = set(list_entries(archive, *FIRST_PASS))
         rest.writelines(f"{entry}\n".encode() for entry in list_entries(archive) if entry not in loaded)
-        restore_archive(server, access, f"--jobs={LOAD_SESSIONS}", f"--use-list={_locate_file(rest)}", archive)
+        restore_archive(server, access, f"--jobs={LOAD_SESSIONS}", f"--use-list={locate_file(rest)}", archive)
     feed(access.psql, [f"{SESSION} SET lock_timeout = 0; {build_final_checks(request['tables'])}".encode()])
+    if request.get("issued"):
+        server.ask(build_advance(request["issued"]), STAGING)
 
 
 def await_confirmation(channel: ControllerChannel) -> None:
@@ -108,14 +147,18 @@ def pull_database(server: Server, request: dict[str, Any], channel: ControllerCh
         with prepare_staging(server, request), open_access(server, STAGING, request) as access:
             fill_staging(server, access, request)
         await_confirmation(channel)
-        return [] if request["action"] == "rehearse-database" else swap_staging(server, request)
+        return [] if request["action"] == "rehearse-database" else swap_staging(server, {"sequence_oids": {}} | request)
     finally:
         server.ask(DROP_STAGING)
 
 
 def pull_script(server: Server, request: dict[str, Any], channel: ControllerChannel) -> list[str]:
     def fetch_script() -> Iterator[bytes]:
-        yield from adapt_header(fetch_part(request["source"], request["source"]["script"]))
+        source = request["source"]
+        rows = adapt_header(fetch_part(source, source["script"]))
+        before, after = (adapt_header(iter([source.get(part, "").encode()])) for part in ("before", "after"))
+        first = next(rows)
+        yield from chain(before, [first], rows, after)
         await_confirmation(channel)
 
     script = fetch_script()

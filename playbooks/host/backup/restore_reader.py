@@ -31,7 +31,7 @@ SELECT json_build_object('is_paused', pg_is_in_recovery(), 'role', reader,
             UNION SELECT stxrelid FROM pg_statistic_ext WHERE stxexprs IS NOT NULL
             UNION SELECT partrelid FROM pg_partitioned_table WHERE partexprs IS NOT NULL
             UNION SELECT attrelid FROM pg_attribute WHERE attgenerated = 'v')
-    )), '{{}}') FROM pg_class c WHERE relkind IN ('r', 'p') AND relpersistence = 'p'))
+    )), '{{}}') FROM pg_class c WHERE relkind IN ('r', 'p', 'm', 'S') AND relpersistence <> 't'))
 FROM {_OWNER}
 """
 # Without constraint exclusion, the planner looks at neither constraints nor partition bounds.

@@ -43,7 +43,8 @@ WHERE datallowconn AND NOT datistemplate AND datname !~ '^govcloud_(kept_|restor
 IS_COORDINATION_TABLE = "(nspname = 'govcloud' AND relname <> 'migrations')"
 BINARY_TYPES = "bool,int2,int4,int8,numeric,text,varchar,bpchar,bytea,date,time,timestamp,timestamptz,uuid,json,jsonb"
 """Types whose binary form, which is cheaper than text, is the same after any dump and load. A float's NaN is not."""
-TABLES = f"""
+DEFAULT_COLLATION = 100
+RELATIONS = f"""
 SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
     'partitioned', relkind = 'p',
     'bytes', pg_total_relation_size(c.oid),
@@ -51,14 +52,17 @@ SELECT coalesce(json_object_agg(c.oid::regclass, json_build_object(
     'is_binary', getdatabaseencoding() = 'UTF8' AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid
         AND attnum > 0 AND NOT attisdropped AND atttypid <> ALL ('{{{BINARY_TYPES}}}'::regtype[])),
     'references', {REFERENCES},
-    'columns', (SELECT json_agg(format('%I %s', attname, format_type(atttypid, atttypmod)) ORDER BY attnum)
-                FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
+    'columns', (SELECT json_agg(concat_ws(' ', quote_ident(attname), format_type(atttypid, atttypmod),
+            nullif(nullif(attcollation, 0), {DEFAULT_COLLATION})::regcollation) ORDER BY attnum)
+        FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
 ) ORDER BY nspname, relname), '{{}}')
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND nspname !~ '^(pg_|information_schema$|govcloud_kept$)'
+WHERE relkind IN ('r', 'p', 'm') AND nspname !~ '^(pg_|information_schema$|govcloud_kept$)'
 AND NOT {IS_COORDINATION_TABLE}
 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
 """
+TABLES = f"{RELATIONS} AND (relkind = 'p' OR relkind = 'r' AND relpersistence = 'p')"
+"""The tables whose rows are in a backup."""
 OBJECT_BYTES = f"SELECT pg_total_relation_size('{CATALOG}') WHERE EXISTS ({ALL_OBJECTS})"
 CHECKSUM = """
 SELECT jsonb_build_object('rows', count(*) FILTER (WHERE is_row), 'object_bytes', sum(size), 'checksum', md5(concat(
@@ -94,6 +98,14 @@ def list_checksum_queries(tables: Mapping[str, Any]) -> list[str]:
         f"SELECT /* {end - size} {size} {total} */ result FROM ({checksum_query(name, tables[name])}) AS own (result)"
         for name, size, end in zip(tables, sizes, accumulate(sizes), strict=True)
     ]
+
+
+def select_family(oid: str) -> str:
+    """Return the query for a table's OID, given in SQL, and those of all its partitions and inheritance children."""
+    return (
+        f"WITH RECURSIVE tree (id) AS (SELECT {oid}::oid"
+        " UNION SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = id) SELECT id FROM tree WHERE id IS NOT NULL"
+    )
 
 
 def identifier(name: str) -> str:
@@ -133,7 +145,7 @@ class Server:
         """Checksum a database's tables in one snapshot. Return the server's time and the results by table name.
 
         Each result has the table's columns, size, row count and checksum. `table` selects one table with its
-        partitions; the default is all tables. `snapshot` names an exported snapshot to read instead of a new one.
+        descendants; the default is all tables. `snapshot` names an exported snapshot to read instead of a new one.
 
         With `mark`, writes are blocked while the snapshot is taken. A point-in-time restore to the returned time must
         then have exactly these checksums.
@@ -158,12 +170,10 @@ class Server:
         return at, {name: found[name] | details for name, details in zip(found, sums, strict=True)}
 
     def describe_tables(self, database: str, table: str = "") -> dict[str, Any]:
-        """Describe `table` and its partitions or, if none is given, all tables plus one entry for all large objects."""
+        """Describe `table` and its descendants or, without one, all tables plus one entry for all large objects."""
         if table:
-            lookup = f"SET search_path = public; SELECT pg_catalog.to_regclass({literal(table)})::oid"
-            oid = self.ask(lookup, database) or "0"
-            query = f"{TABLES} AND (c.oid = {oid} OR c.oid IN (SELECT relid FROM pg_partition_tree({oid})))"
-            return dict(json.loads(self.ask(query, database)))
+            oid = self.ask(f"SET search_path = public; SELECT pg_catalog.to_regclass({literal(table)})::oid", database)
+            return dict(json.loads(self.ask(f"{TABLES} AND c.oid IN ({select_family(oid or '0')})", database)))
         found = {
             name: details | {"references": None} for name, details in json.loads(self.ask(TABLES, database)).items()
         }

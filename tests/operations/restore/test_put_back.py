@@ -38,7 +38,7 @@ CREATE TYPE mood AS ENUM ('calm');
 CREATE TABLE "Odd *" (deed int REFERENCES deeds, moods mood[]) PARTITION BY HASH (deed);
 CREATE TABLE "Odd * 0" PARTITION OF "Odd *" FOR VALUES WITH (MODULUS 1, REMAINDER 0);
 INSERT INTO "Odd *" SELECT id, '{calm}' FROM ONLY deeds; CREATE INDEX ON "Odd *" (moods);
-CREATE MATERIALIZED VIEW counted AS SELECT count(*), bool_and(id <> 9 OR pass('views')) FROM deeds;
+CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM deeds; CREATE INDEX ON deeds (visit(id, 'indexes'));
 GRANT SELECT ON deeds TO permits; COMMENT ON CONSTRAINT deeds_pkey ON deeds IS 'a comment';
 """
 OTHERS = "SELECT pid FROM pg_stat_activity WHERE application_name = 'govcloud-restore' AND pid <> pg_backend_pid()"
@@ -53,7 +53,7 @@ def filled(installed: Server) -> Server:
 
 @pytest.fixture
 def server(filled: Server) -> Server:
-    filled.ask("DROP ROLE IF EXISTS rows, views; DROP DATABASE IF EXISTS govcloud_kept_1_live")
+    filled.ask("DROP ROLE IF EXISTS rows, indexes; DROP DATABASE IF EXISTS govcloud_kept_1_live")
     filled.ask("DROP DATABASE IF EXISTS live WITH (FORCE); CREATE DATABASE live TEMPLATE past")
     filled.ask("SET search_path = public; UPDATE deeds SET t = NULL WHERE id > 1", "live")
     return filled
@@ -89,9 +89,9 @@ def test_sliced_database_equals_its_source(server: Server, monkeypatch: pytest.M
 
     OneServer(server.socket).copy("past", plan_request(server))
 
-    assert sorted("binary" in copy for copy in sent[1][1]["source"]["slices"].values()) == [False, False, True, True]
+    assert sorted("binary" in copy for copy in sent[1][1]["source"]["slices"].values()) == [False] * 2 + [True] * 3
     assert dump_sorted(server, "live") == dump_sorted(server, "past")
-    assert server.ask("TABLE public.counted", "live") == "3001|t"
+    assert server.ask("TABLE public.counted", "live") == "3001"
 
 
 @pytest.mark.parametrize(
@@ -123,7 +123,7 @@ def test_wrong_transfer_changes_nothing(server: Server, monkeypatch: pytest.Monk
     ("fault", "gate", "table"),
     [
         ("controller killed", "rows", ""),
-        pytest.param("controller killed", "views", "", marks=pytest.mark.extended),
+        pytest.param("controller killed", "indexes", "", marks=pytest.mark.extended),
         pytest.param("controller killed", "rows", "deeds", marks=pytest.mark.extended),
         pytest.param("connection silent", "rows", "", marks=pytest.mark.extended),
         pytest.param("programs killed", "rows", "", marks=pytest.mark.extended),

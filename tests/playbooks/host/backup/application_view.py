@@ -92,6 +92,8 @@ def describe_application_view(session: psycopg.Connection[Any]) -> ApplicationVi
 def _read_rows(session: psycopg.Connection[Any], query: str) -> list[Any]:
     try:
         return session.execute(query.encode()).fetchall()
+    except UnicodeDecodeError as error:
+        return [error.object]
     except psycopg.DatabaseError as error:
         if error.sqlstate is None:
             raise
