@@ -53,16 +53,19 @@ def find_city_primary(lab: DeployedCity) -> str:
 
 @pytest.mark.extended
 def test_dropped_table_is_restored_to_a_point_in_time(small_city: DeployedCity) -> None:
-    """The table comes back from the backup and archived WAL, without the row that was written after that time."""
+    """The table and its view come back without the row that was written after that time, and no number repeats."""
     primary = find_city_primary(small_city)
-    query(small_city, primary, "CREATE TABLE deeds (id int PRIMARY KEY)", "INSERT INTO deeds VALUES (1), (2)")
+    query(small_city, primary, "CREATE TABLE deeds (id serial PRIMARY KEY)", "INSERT INTO deeds VALUES (1), (2)")
+    query(small_city, primary, "CREATE VIEW shown_deeds AS TABLE deeds")
     target_time = query(small_city, primary, "SELECT now()")
-    query(small_city, primary, "INSERT INTO deeds VALUES (3)", "DROP TABLE deeds")
+    query(small_city, primary, "INSERT INTO deeds VALUES (3)", "SELECT setval('deeds_id_seq', 500)")
+    query(small_city, primary, "DROP TABLE deeds CASCADE")
 
     options = ("--at", target_time, "--table", "deeds", "--put-back", "--yes")
     small_city.govcloud.run("restore", small_city.path, *options, limit=600)
 
-    assert query(small_city, primary, LIST_IDS.format("deeds"), "DROP TABLE deeds") == "1,2"
+    assert query(small_city, primary, "SELECT nextval('deeds_id_seq')") == "501"
+    assert query(small_city, primary, LIST_IDS.format("shown_deeds"), "DROP TABLE deeds CASCADE") == "1,2"
 
 
 def test_rows_and_files_come_back_after_ransomware(small_city: DeployedCity, tmp_path: Path) -> None:
