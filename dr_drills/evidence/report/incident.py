@@ -110,6 +110,9 @@ class ServiceEvidence:
         if self.name not in run.get("at_two_sites", ()) or kept is None or self.last_old_commit is None:
             return False
         contained = {site for one in self.runs for site in one.get("contained", {}).get(self.name, ())}
+        contained |= {
+            one["site"] for one in self.returned.get("data", {}).values() if one["state"] == ReturnedData.COMPARED
+        }
         hosts = (host for host in self._returned_hosts if host["site"] in contained)
         return len(run["lost"]) == 2 and any(max(host["commits"]) > kept - MAX_STANDBY_GAP_S for host in hosts)
 

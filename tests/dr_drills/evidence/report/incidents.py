@@ -87,6 +87,7 @@ def build_failback(
     copies: Sequence[Mapping[str, Any]] = (COPY,),
     cloud: str = "quanzhou",
     contained: Sequence[str] = (),
+    data: Mapping[str, Mapping[str, str]] | None = None,
     **changes: Any,
 ) -> tuple[Event, ...]:
     """Return the journal of the failback that follows `first`. `changes` override its test clients' measurements."""
@@ -98,5 +99,5 @@ def build_failback(
         run.at(1002, EventKind.STEP_INTENT, "save-diverged", **step)
         run.at(1003, EventKind.STEP_DONE, "save-diverged", answer="yes", seconds=1.0, contained=contained, **step)
     total = {"copies": copies, "transactions": sum(one["transactions"] for one in copies), "exact": True}
-    run.at(1030, EventKind.HOSTS_READ, "after", services={SERVICE: total})
+    run.at(1030, EventKind.HOSTS_READ, "after", services={SERVICE: total | ({"data": data} if data else {})})
     return finish(run, 1040, changes)

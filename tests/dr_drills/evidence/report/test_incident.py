@@ -133,6 +133,17 @@ def test_commits_at_one_site_only_were_never_acknowledged(at_two_sites, containe
     assert incident["loss"]["transactions"] == lost
 
 
+@pytest.mark.parametrize(("state", "lost"), [("compared", 0), ("kept", 30), ("changed", 30)])
+def test_member_that_rejoins_with_nothing_to_save_proves_the_same(state, lost):
+    """No step of a MySQL plan compares the members' data. They do that themselves."""
+    hosts = [story.RETURNED[0], build_host("anxi", story.REPLICATED - 1)]
+    data = {hosts[1]["host"]: {"site": "anxi", "state": state}}
+
+    incident, _ = judge(build_failback(build_failover(at_two_sites=[story.SERVICE]), hosts, data=data))
+
+    assert incident["loss"]["transactions"] == lost
+
+
 def test_failback_without_the_first_journal_counts_but_cannot_judge():
     """The run then stands for the whole incident."""
     incident, verdicts = judge(build_failback())
