@@ -36,11 +36,29 @@ def build_incident_facts(planned: PlannedDrill, seen_down: dict[str, float]) -> 
     """Return the `incident` field of the `run-began` event. The caller holds the drill lock."""
     runs = list_runs(get_drills_directory(planned.connection.state_directory))
     states = planned.connection.observer.observe_unless_fresh()
+    services, to = planned.resolved.services, planned.resolved.courses[0].case.to
     return {
         "seen_down": seen_down,
-        "earlier": list_earlier_runs(runs, planned.resolved.services, seen_down),
-        "at_two_sites": [name for name in seen_down if states[name].needs_partner],
+        "earlier": list_earlier_runs(runs, services, seen_down),
+        "at_two_sites": [
+            name for name in seen_down if states[name].needs_partner and not may_have_served_alone(runs, name, to)
+        ],
+        # A failback sees a waiver that never reached the DR site, or the machine that promoted it.
+        "waived": [name for name in services if states[name].has_city_waiver],
     }
+
+
+def may_have_served_alone(runs: Sequence[RecordedRun], service: str, successor: str) -> bool:
+    """Return whether an open incident has let another site commit alone. `successor` may have missed that."""
+    for run in reversed(runs):
+        for one in list_incident_runs(RunRecord(run.events))[-1:]:
+            if service not in one["services"]:
+                continue
+            if one["ends_incident"]:
+                return False
+            if one["to"] != successor and (one["may_lose_data"] or one["plan"] == PlanKind.SERVE_ALONE):
+                return True
+    return False
 
 
 def list_earlier_runs(runs: Sequence[RecordedRun], services: Sequence[str], down: Collection[str]) -> list[IncidentRun]:

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from functools import partial
 
 from dr_drills.drills.cloud import CloudConnection, build_database_driver
+from dr_drills.drills.incident_opening import may_have_served_alone
 from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
 from dr_drills.drills.resolution import build_single_plan_scenario
 from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario, require_no_open_run
@@ -232,7 +233,11 @@ def _plan_request(
 
 
 def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
-    return build_database_driver(connection).estimate_data_loss(services, site)
+    loss = build_database_driver(connection).estimate_data_loss(services, site)
+    if loss is None or not loss.list_lossless_services():
+        return loss
+    runs = list_runs(get_drills_directory(connection.state_directory))
+    return loss.withdraw_proofs([name for name in services if may_have_served_alone(runs, name, site)])
 
 
 def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:

@@ -114,6 +114,7 @@ class ClusterState:
         outdated: While there is no primary, the sites that cannot be elected because they may lack writes.
         data_copies: The data at each site whose database server responds.
         needs_partner: Whether commits wait for a second site, because no approved plan has waived that.
+        has_city_waiver: Whether an active site is allowed to commit alone, even if it is no longer the primary.
         kind: The service's kind, which selects the steps of its plans.
     """
 
@@ -139,6 +140,7 @@ class ClusterState:
     kind: str = "postgresql"
     data_copies: Mapping[str, DataCopy] = field(default_factory=dict)
     needs_partner: bool = False
+    has_city_waiver: bool = False
 
     @property
     def database_sites(self) -> tuple[str, ...]:

@@ -100,6 +100,8 @@ class ServiceEvidence:
         if not self.failed_runs:
             return False
         run, kept = self.failed_runs[0], self.kept_at
+        if any(one["plan"] == PlanKind.FAILBACK and self.name in one.get("waived", ()) for one in self.runs):
+            return False
         if self.name in run.get("lossless", ()) and run["to"] == self.failed_runs[-1]["to"]:
             return True
         unchanged = {

@@ -64,6 +64,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
     proofs = {
         "lossless": facts.get("stated_loss", {}).get("lossless"),
         "at_two_sites": facts["incident"].get("at_two_sites"),
+        "waived": facts["incident"].get("waived"),
         "contained": {
             event.data["service"]: event.data["contained"]
             for event in record.select_events(EventKind.STEP_DONE)

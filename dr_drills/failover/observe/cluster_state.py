@@ -100,6 +100,7 @@ def build_cluster_state(fleet: Fleet, database: DatabaseTopology, snapshot: Poll
         outdated=_find_outdated_sites(database, city, snapshot.readings),
         data_copies=describe_wal_copies(database, snapshot.readings.of(read_patroni), record),
         needs_partner=serving is not None and serving.needs_partner,
+        has_city_waiver=record is not None and record.has_waiver,
     )
 
 

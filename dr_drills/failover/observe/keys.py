@@ -74,8 +74,11 @@ class PatroniKeys:
     @property
     def needs_partner(self) -> bool:
         """Whether the commits of the cluster's primary wait for a second site."""
-        config = self.get_json("config") or {}
-        return bool(config.get("synchronous_mode_strict") and not config.get(WAIVER))
+        return bool((self.get_json("config") or {}).get("synchronous_mode_strict")) and not self.has_waiver
+
+    @property
+    def has_waiver(self) -> bool:
+        return bool((self.get_json("config") or {}).get(WAIVER))
 
 
 def build_key_path(scope: str, name: str) -> str:

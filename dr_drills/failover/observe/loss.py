@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from math import ceil
 
@@ -27,6 +27,12 @@ class DataLossEstimate:
         if self.parts:
             return sorted(name for part in self.parts for name in part.list_lossless_services())
         return [self.service] if self.is_lossless else []
+
+    def withdraw_proofs(self, services: Collection[str]) -> DataLossEstimate | None:
+        """Return the estimate in which these services are not proved to lose nothing."""
+        if self.parts:
+            return combine_estimates([part.withdraw_proofs(services) for part in self.parts])
+        return replace(self, is_lossless=self.is_lossless and self.service not in services)
 
     def seconds(self, now: datetime) -> float:
         """Return the most seconds of writes that can be lost, assuming the old primary kept writing until `now`."""

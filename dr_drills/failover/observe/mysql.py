@@ -73,6 +73,9 @@ def build_group_state(fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapsho
         outdated=frozenset() if serving or _may_elect_primary(members, hosts) else frozenset((*city, dr)),
         kind=hosts[0].kind,
         data_copies={site: _describe_copy(one, members) for site, one in members.items()},
+        needs_partner=any(one.needs_second_site for one in members.values())
+        and not any(ALONE in one.permits for one in members.values()),
+        has_city_waiver=any(ALONE in one.permits for site, one in members.items() if site in city),
     )
 
 

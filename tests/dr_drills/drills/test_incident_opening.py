@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from dr_drills.drills.incident_opening import list_earlier_runs
+from dr_drills.drills.incident_opening import list_earlier_runs, may_have_served_alone
 from dr_drills.drills.runs import RecordedRun
 from dr_drills.evidence.journal.event import EventKind
-from tests.dr_drills.evidence.report.incidents import FIRST_RUN, SERVICE, build_failback, build_failover
+from tests.dr_drills.evidence.report.incidents import DR, FIRST_RUN, SERVICE, build_failback, build_failover
 from tests.dr_drills.evidence.report.runs import site_lost, without
 
 
@@ -43,3 +43,14 @@ def test_new_outage_opens_a_new_incident_but_a_second_attempt_does_not():
 
     assert find_earlier(build_failover(), down=[SERVICE]) == []
     assert find_earlier(failed, down=[SERVICE]) == [FIRST_RUN]
+
+
+def test_site_may_have_served_alone_until_its_incident_is_closed():
+    """That withdraws another site's proof that it has every write, but not its own in a second attempt."""
+    alone = RecordedRun("run", Path(), build_failover(name="serve-alone-20270301T060500Z"))
+    closed = RecordedRun("run", Path(), build_failback(alone.events))
+
+    assert may_have_served_alone([alone], SERVICE, "anxi")
+    assert not may_have_served_alone([alone], SERVICE, DR)
+    assert not may_have_served_alone([alone], "other-db", "anxi")
+    assert not may_have_served_alone([alone, closed], SERVICE, "anxi")

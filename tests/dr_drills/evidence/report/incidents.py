@@ -88,10 +88,12 @@ def build_failback(
     cloud: str = "quanzhou",
     contained: Sequence[str] = (),
     data: Mapping[str, Mapping[str, str]] | None = None,
+    waived: Sequence[str] = (),
     **changes: Any,
 ) -> tuple[Event, ...]:
     """Return the journal of the failback that follows `first`. `changes` override its test clients' measurements."""
     run, incident = Builder(), {"seen_down": {}, "earlier": list_incident_runs(RunRecord(tuple(first)))}
+    incident |= {"waived": waived} if waived else {}
     run.at(1000, EventKind.RUN_BEGAN, **build_facts(SECOND_RUN, "donghai", incident, 0.0) | {"cloud": cloud})
     run.at(1001, EventKind.HOSTS_READ, "before", hosts=hosts)
     if contained:

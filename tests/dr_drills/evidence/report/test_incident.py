@@ -114,6 +114,13 @@ def test_promotion_with_a_proof_loses_nothing_from_its_first_report():
     assert judge(build_failover(lossless=["another"]))[1]["R02"] == "unknown"
 
 
+def test_failback_withdraws_the_proof_if_the_old_primary_could_commit_alone():
+    """The DR site was cut off when that was approved, so it still had the record."""
+    incident, verdicts = judge(build_failback(build_failover(lossless=[story.SERVICE]), waived=[story.SERVICE]))
+
+    assert (incident["loss"]["transactions"], verdicts["R02"]) == (30, "fail")
+
+
 @pytest.mark.parametrize(
     ("at_two_sites", "contained", "standby_at", "lost"),
     [
