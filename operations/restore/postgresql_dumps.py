@@ -111,8 +111,10 @@ OBSTACLES = {
         "行级安全取决于表的属主；导出时请勿使用 --no-owner 和 --no-privileges",
     ),
     "policy-bypassed": Text(
-        "these read a table with another role's row security, which cannot be kept; make them security invokers",
-        "这些对象以其他角色的行级安全读取该表，载入后无法保持；请将其改为以调用者身份执行（security invoker）",
+        "these read a table with another role's row security, which cannot be kept; in the source, make them security"
+        " invokers, or drop them if they are materialized views",
+        "这些对象以其他角色的行级安全读取该表，载入后无法保持；"
+        "请在源库中将其改为以调用者身份执行（security invoker），物化视图则请删除",
     ),
     "policy-blocks": Text(
         "a materialized view reads a table with forced row security; empty it with REFRESH ... WITH NO DATA, and dump",

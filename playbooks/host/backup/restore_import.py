@@ -77,6 +77,7 @@ FROM pg_database WHERE datname = current_database();
 EXTENSION_CALLERS = """
 SELECT coalesce(json_agg(format('%s (%s)', p.oid::regproc, name)), '[]')
 FROM pg_proc p, json_array_elements_text({}) AS name WHERE p.oid >= 16384 AND strpos(lower(prosrc), name) > 0
+AND NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (p.tableoid, p.oid, 'e'))
 AND prosrc ~* ('(\\m' || regexp_replace(name, '\\W', '.', 'g') || '\\w*\\s*[(.]|::'
     || regexp_replace(name, '\\W', '.', 'g') || '\\M)');
 """

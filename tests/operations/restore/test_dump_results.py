@@ -107,6 +107,7 @@ def test_a_dump_without_settings_is_loaded_with_those_of_the_application(loader:
     script = f"""SET client_encoding = 'SQL_ASCII'; CREATE UNLOGGED TABLE visits (id serial); {EMPTY_PATH}
     CREATE SCHEMA ext; CREATE SCHEMA vendor; ALTER SCHEMA vendor OWNER TO vendor; CREATE SCHEMA topology;
     CREATE EXTENSION IF NOT EXISTS citext WITH SCHEMA ext; CREATE EXTENSION postgis_topology WITH SCHEMA topology;
+    CREATE EXTENSION regexp; -- the functions of citext call regexp_match, as PostGIS's name postgis_topology
     CREATE TABLE vendor.accounts AS SELECT 'Li李'::ext.citext AS login; CREATE UNLOGGED SEQUENCE public.numbers;
     CREATE FUNCTION public.count_li() RETURNS int8 LANGUAGE plpgsql
         AS $$BEGIN RETURN (SELECT count(*) FROM accounts WHERE login = 'li李'); END$$;
@@ -125,7 +126,7 @@ def test_a_dump_without_settings_is_loaded_with_those_of_the_application(loader:
         ["C.UTF-8"],
         ["topology"],
         ["visits"],
-        ["postgis_topology"],
+        ["postgis_topology", "regexp"],
     ]
 
 
