@@ -63,6 +63,7 @@ HISTORY = {
         CREATE VIEW owners AS SELECT mood FROM office.people, cats; CREATE MATERIALIZED VIEW moods AS TABLE office.people""",
         "INSERT INTO office.people SELECT FROM generate_series(1, 100); DROP TABLE cats CASCADE; DROP SCHEMA office CASCADE",
     ),
+    "gone": ("CREATE TABLE receipts (id serial)", "INSERT INTO receipts SELECT FROM generate_series(1, 100)"),
     "refused": (
         f"""{CASES} CREATE UNLOGGED TABLE visits AS SELECT 1 AS id; CREATE TABLE names (name text COLLATE "zh-x-icu");
         CREATE TABLE "Users" (); CREATE TABLE users ()""",
@@ -97,6 +98,7 @@ def damaged() -> Iterator[DamagedCluster]:
         then, at = {name: cluster.describe(name) for name in HISTORY}, cluster.mark_restore_point()
         for name, (_, damage) in HISTORY.items():
             cluster.query(name, damage)
+        cluster.query("postgres", "DROP DATABASE gone", role="postgres")
         with cluster.restore(at):
             yield DamagedCluster(cluster, then)
 
@@ -116,6 +118,13 @@ def test_database_comes_back_without_reissuing_identifiers(damaged: DamagedClust
     names = "fees_id_seq", "moved", "unused", "falling", "visits_id_seq", "dropped"
     ((*exact, dropped),) = cluster.query("whole", "SELECT " + ", ".join(f"nextval('{name}')" for name in names))
     assert (exact, 100 < dropped < 200) == ([latest[0] + 1, 601, 7, -101, 102], True)
+
+
+def test_dropped_database_continues_its_sequences(damaged: DamagedCluster) -> None:
+    """The restored copy has issued no value yet."""
+    damaged.cluster.put_back("gone")
+
+    assert damaged.cluster.query("gone", "INSERT INTO receipts DEFAULT VALUES RETURNING id > 100") == [(True,)]
 
 
 def test_lost_function_and_view_are_differences(damaged: DamagedCluster) -> None:

@@ -1,4 +1,4 @@
-"""Takes generated schemas through backup, damage and put-back, and compares what the application sees.
+"""Takes generated schemas through `app load`, backup, damage and put-back, and compares what the application sees.
 
 GOVCLOUD_TEST_SCHEMAS=COUNT or FIRST:COUNT runs other seeds than the default ones.
 """
@@ -7,12 +7,15 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator
+from contextlib import ExitStack
 from dataclasses import dataclass, field
+from unittest.mock import Mock
 
 import psycopg
 import pytest
 
 from govcloud.errors import GateRefused, GovcloudError
+from operations.restore import postgresql_dumps
 from tests.operations.restore.backed_up_cluster import OWNER, BackedUpCluster, open_backed_up_cluster
 from tests.playbooks.host.backup.application_view import ApplicationView, find_reissued_identifiers, list_differences
 from tests.playbooks.host.backup.random_schemas import RandomSchema, RandomTable, generate_schema, list_seeds
@@ -99,11 +102,23 @@ def cause_damage(cluster: BackedUpCluster, accident: Accident) -> None:
         )
 
 
+def load_own_dump(cluster: BackedUpCluster, database: str) -> None:
+    site, report = cluster.service.site, Mock(changes=[])
+    site.run("pg_dump", "--format=custom", f"--file={site.folder}/dump", database)
+    with pytest.MonkeyPatch.context() as patch, ExitStack() as stack:
+        patch.setattr(postgresql_dumps, "find_size_limit", lambda *_: 1 << 30)
+        dump = [(site.folder / "dump").read_bytes()]
+        postgresql_dumps.compare_dump(cluster.service, database, dump, report, stack)[0].put_back()
+
+
 def create_database(cluster: BackedUpCluster, seed: int) -> Accident:
+    """Half of the schemas without a policy reach the backup through a load. The others come from plain SQL."""
     schema = generate_schema(seed)
     with cluster.log_in("postgres", "postgres") as admin:
         schema.create_database(admin, database := f"seed_{seed}", OWNER)
     cluster.query(database, schema.script)
+    if seed % 4 > 1 and "policy" not in schema.features:
+        load_own_dump(cluster, database)
     return Accident(schema, cluster.describe(database))
 
 
