@@ -47,7 +47,7 @@ def describe(database: OwnedDatabase) -> ApplicationView:
         return {key: value for key, value in describe_application_view(session).items() if key[1] != "work_mem"}
 
 
-@pytest.mark.parametrize("seed", list_seeds(3))
+@pytest.mark.parametrize("seed", list_seeds(5))
 def test_the_application_sees_the_same_at_both_ends(server, seed: int) -> None:
     """It writes during the replication in both directions. Only what a wave cannot copy is refused."""
     schema, rng = generate_schema(seed, without=["unlogged"]), random.Random(seed)
