@@ -44,8 +44,8 @@ zones:
   edge: {cidr: 172.20.0.0/16, kind: edge, title: {zh: 互联网出口区, en: Internet edge}}
 
 tiers:
-  observations: {rto: 60s, rpo: 0s, gbt20988: 6}
-  products: {rto: 30m, rpo: 1h, gbt20988: 4}
+  observations: {rto: 60s, rpo: 0s, gbt20988: 6, full_backup: daily}
+  products: {rto: 30m, rpo: 1h, gbt20988: 4, full_backup: daily}
 
 images:
   debian-12: {file: images/debian-12.yaml, disk_format: raw, min_disk_gb: 10, min_ram_mb: 512}

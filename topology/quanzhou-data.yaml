@@ -51,8 +51,8 @@ management: 10.251.0.0/16
 # The tiers reflect how hard the data is to recover: data that citizens and offices need immediately, data derived
 # from other data stores, and data that can be copied again from its source.
 tiers:
-  relied-on: {rto: 60s, rpo: 0s, gbt20988: 6}
-  derived: {rto: 4h, rpo: 15m, gbt20988: 4}
+  relied-on: {rto: 60s, rpo: 0s, gbt20988: 6, full_backup: daily}
+  derived: {rto: 4h, rpo: 15m, gbt20988: 4, full_backup: daily}
   copied: {rto: 24h, rpo: 24h, gbt20988: 2}
 
 images:
@@ -161,7 +161,7 @@ services:
     zone: government
     placement: {donghai: 1, changle: 1}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
-    volume_gb: 10000
+    volume_gb: 16000
   packages:
     title: {zh: 软件源, en: Package repository}
     kind: repository
@@ -174,7 +174,7 @@ departments:
   # The five platforms (五大平台), and the applications that exchange data with the province.
   aggregation:
     title: {zh: 数据汇聚, en: Data aggregation}
-    quota: {vcpus: 128, ram_gb: 256, disk_gb: 20000}
+    quota: {vcpus: 128, ram_gb: 256, disk_gb: 26000}
     applications:
       exchange:
         template: platform

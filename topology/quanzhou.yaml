@@ -65,7 +65,7 @@ management: 10.250.0.0/16
 # same of a tier with a longer RPO. Otherwise a primary continues alone while its standby is away.
 # Hosts replace an unreachable primary within seconds, without waiting for its lease to expire.
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast, full_backup: daily}
   important: {rto: 30m, rpo: 5m, gbt20988: 5}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 
@@ -161,7 +161,7 @@ services:
     zone: extranet
     placement: {donghai: 1, anxi: 1, changle: 1}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
-    volume_gb: 1200
+    volume_gb: 1800
     drills: {allow: [test-failover, service, host, partition, site], stop_if_down: 5m}
   # Certificate application service (电子证照申办). Stateless: records are in `citizen-db` and scans are in `files`.
   certificates:

@@ -56,7 +56,7 @@ def build_handbook(
         ),
         PaperSection(Text("Duties", "职责分工"), list(list_duty_blocks(cloud))),
         PaperSection(Text("Performance figures", "绩效指标"), list(list_performance_blocks(plan, runs, report))),
-        PaperSection(Text("Technical rules", "技术规范"), list(list_technical_blocks(cloud))),
+        PaperSection(Text("Technical rules", "技术规范"), list(list_technical_blocks(report))),
         PaperSection(Text("Security measures", "安全措施"), list(list_security_blocks(report))),
         PaperSection(Text("Approval", "审批表"), [basics, SignatureLines(_SIGNERS)], is_attachment=True),
     ]

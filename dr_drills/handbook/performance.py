@@ -33,6 +33,7 @@ _OBJECTIVE_COLUMNS = [
     (Text("Drills on production", "生产环境演练结果"), 18),
 ]
 _WORST_FIRST = ("fail", "invalid", "unknown", "unconfirmed", "pass")
+_OVERDUE = StyledText(Text("Passed, but drills are overdue", "曾通过，但有演练已逾期"), "unknown")
 _SCOPE = Text(
     "Note: the result is the worst among the latest drills of each kind. Part 2 lists their kinds and dates. "
     "Not measured: yearly availability, response times, the time to fulfil a request, and user satisfaction.",
@@ -61,6 +62,7 @@ def _build_objective_table(plan: YearPlan) -> GridTable:
     for one in plan.coverage:
         results = (failure.production.result for failure in one.failures.values() if failure.production)
         worst = min(results, key=_WORST_FIRST.index, default="")
+        worst = "overdue" if worst == "pass" and one.is_overdue else worst
         groups.setdefault((one.tier or "", worst), []).append(name_subject(one, plan))
     rows: list[list[PaperCell]] = []
     for (name, worst), titles in groups.items():
@@ -68,7 +70,7 @@ def _build_objective_table(plan: YearPlan) -> GridTable:
         if tier := plan.cloud.tiers.get(name):
             rto, rpo = format_limit(tier.rto), format_limit(tier.rpo)
             objective = Text(f"{rto.en} / {rpo.en}", f"{rto.zh} / {rpo.zh}")
-        result = RESULT_LABELS[worst] if worst else StyledText(NOT_MEASURED, "unknown")
+        result = {**RESULT_LABELS, "overdue": _OVERDUE, "": StyledText(NOT_MEASURED, "unknown")}[worst]
         rows.append([join_names(titles), name or NOT_DECLARED, objective, result])
     return GridTable(_OBJECTIVE_COLUMNS, rows or [[NOT_DECLARED]], frozenset({1, 2, 3}))
 

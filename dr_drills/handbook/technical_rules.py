@@ -1,25 +1,35 @@
-"""The handbook's chapter on technical rules: the sites, tiers, server templates and services of the topology."""
+"""The handbook's chapter on technical rules: the sites, tiers, backups, server templates and services."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, Subheading
+from dr_drills.papers.paper import CellPart, GridTable, PaperBlock, PaperCell, StyledText, Subheading
 from dr_drills.papers.wording import NOT_DECLARED, format_limit, join_names, label_value, name_site
 from govcloud.text import Text
+from topology.derived.backup_policy import BackupPolicy, map_backup_policies
 from topology.derived.rehearsal_intervals import get_rehearsal_interval_s
+from topology.formats.assessment_report import AssessmentReport
 from topology.model import Cloud, Service, Template
+from topology.standards.levels import LossScope, TierLevel
 
 _ROLES = {"active": Text("Active site", "生产中心"), "dr": Text("DR site", "灾备中心")}
-_FREQUENCIES = {"weekly": Text("Weekly", "每周"), "daily": Text("Daily", "每日")}
+_LEVELS_NOTE = Text(
+    "Note: the highest possible level is predicted from the topology. Staff, procedures and drills are not included.",
+    "注：最高可达级别根据拓扑文件推算，不含人员、制度和演练方面的要求。",
+)
 _SIZE = (Text("vCPUs / RAM GiB / disk GiB / volume GiB", "vCPU / 内存 GiB / 系统盘 GiB / 数据卷 GiB"), 24)
 
 
-def list_technical_blocks(cloud: Cloud) -> Iterator[PaperBlock]:
+def list_technical_blocks(report: AssessmentReport) -> Iterator[PaperBlock]:
+    cloud = report.assessment.cloud
     yield Subheading(Text("Sites", "数据中心"))
     yield _build_site_table(cloud)
     yield Subheading(Text("Tiers", "服务等级"))
-    yield _build_tier_table(cloud)
+    yield _build_tier_table(report)
+    yield StyledText(_LEVELS_NOTE, "note")
+    yield Subheading(Text("Database backups", "数据库备份"))
+    yield _build_backup_table(cloud)
     yield Subheading(Text("Server templates", "服务器模板"))
     yield _build_template_table(cloud)
     yield Subheading(Text("Databases and shared services", "数据库和公共服务"))
@@ -45,25 +55,64 @@ def _build_site_table(cloud: Cloud) -> GridTable:
     return GridTable(columns, rows)
 
 
-def _build_tier_table(cloud: Cloud) -> GridTable:
+def _build_tier_table(report: AssessmentReport) -> GridTable:
+    """Return each tier's claimed level beside the highest that its design could meet."""
     titles = (
         Text("Tier", "等级"),
         Text("Claimed GB/T 20988 level", "声明的 GB/T 20988 级别"),
-        Text("Full database backup", "数据库全量备份"),
-        Text("Backup retention in days", "备份保留天数"),
-        Text("Drill interval", "演练周期"),
+        Text("Highest possible if one active site is lost", "单个生产中心失效时最高可达"),
+        Text("Highest possible if all active sites are lost", "全部生产中心失效时最高可达"),
+        Text("A drill is overdue after", "演练逾期时限"),
     )
+    levels = {(one.tier, one.lost): one for one in report.levels}
     rows: list[list[PaperCell]] = [
         [
             name,
             str(one.gbt20988),
-            _FREQUENCIES[one.full_backup],
-            str(one.backup_days) if one.backup_days else NOT_DECLARED,
+            *(_describe_level(levels.get((name, lost))) for lost in LossScope),
             format_limit(get_rehearsal_interval_s(one)),
         ]
-        for name, one in cloud.tiers.items()
+        for name, one in report.assessment.cloud.tiers.items()
     ]
     return GridTable([(title, 20) for title in titles], rows or [[NOT_DECLARED]])
+
+
+def _describe_level(level: TierLevel | None) -> PaperCell:
+    if level is None:
+        return Text("Not in use", "未使用")
+    parts: list[CellPart] = [str(level.at_most)]
+    if level.at_most < level.claimed:
+        lacks = join_names(one.requirement.text for one in level.missing)
+        parts.append(StyledText(label_value(Text("Claim not met. Required", "未达到声明的级别，尚需"), lacks), "fail"))
+    if level.unconfirmed_by:
+        parts.append(StyledText(Text("Not all applications are protected", "并非所有应用均受保护"), "unknown"))
+    return parts
+
+
+def _build_backup_table(cloud: Cloud) -> GridTable:
+    """Return the backups that each database gets. Databases with the same policy share a row."""
+    groups: dict[BackupPolicy | None, list[Text]] = {}
+    for name, policy in map_backup_policies(cloud).items():
+        groups.setdefault(policy, []).append(cloud.services[name].title.to_text(name))
+    columns = [
+        (Text("Database", "数据库"), 34),
+        (Text("Full backup", "全量备份"), 18),
+        (Text("Kept for at least (days)", "至少保留天数"), 18),
+        (Text("Stored in", "存放位置"), 30),
+    ]
+    rows: list[list[PaperCell]] = [
+        [join_names(titles), *_describe_backups(cloud, one)] for one, titles in groups.items()
+    ]
+    return GridTable(columns, rows or [[NOT_DECLARED]])
+
+
+def _describe_backups(cloud: Cloud, policy: BackupPolicy | None) -> list[PaperCell]:
+    if policy is None:
+        return [StyledText(Text("No backups", "没有备份"), "fail"), "–", "–"]
+    store: list[CellPart] = [cloud.services[policy.store].title.to_text(policy.store)]
+    if not policy.is_off_site:
+        store.append(StyledText(Text("Not far enough from the database", "与数据库的距离不足"), "fail"))
+    return [Text("Daily", "每日") if policy.is_daily else Text("Weekly", "每周"), str(policy.days), store]
 
 
 def _build_template_table(cloud: Cloud) -> GridTable:

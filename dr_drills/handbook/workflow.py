@@ -8,6 +8,7 @@ from dr_drills.papers.paper import BlankSpace, GridTable, PaperBlock, PaperCell,
 from dr_drills.papers.plan_paper import list_calendar_blocks
 from dr_drills.papers.year_plan import YearPlan
 from govcloud.text import Text
+from topology.derived.backup_policy import map_backup_policies
 
 PROCEDURES = {
     Text("Requesting and changing resources", "资源申请与变更"): {
@@ -43,9 +44,11 @@ _COLUMNS = [
 
 def list_workflow_blocks(plan: YearPlan) -> Iterator[PaperBlock]:
     rows: list[list[PaperCell]] = []
+    has_backups = any(map_backup_policies(plan.cloud).values())
     for title, steps in PROCEDURES.items():
         rows.append([title])
-        rows += ([step, StyledText(f"govcloud {name}", "code"), BlankSpace(), ""] for name, step in steps.items())
+        usable = {name: step for name, step in steps.items() if has_backups or name != "restore"}
+        rows += ([step, StyledText(f"govcloud {name}", "code"), BlankSpace(), ""] for name, step in usable.items())
     yield GridTable(_COLUMNS, rows)
     yield Subheading(Text(f"Drill calendar for {plan.year}", f"{plan.year}年度演练日程"))
     yield from list_calendar_blocks(plan)

@@ -31,10 +31,11 @@ _GAP_COLUMNS = [
     (Text("Not covered by this plan", "本计划未覆盖"), 26),
 ]
 _RULE = Text(
-    "Note: a drill counts only if it passed on production and its evidence is verified. An application without a "
-    "probe cannot be measured, so it is never covered. Blocking traffic on the hosts does not test routers or the "
-    "power supply, which need separate drills.",
-    "注：仅在生产环境通过且证据经核验的演练予以计入；未配置探针的应用无法测量，不计为已覆盖。"
+    "Note: a drill counts only if it passed on production and its evidence is verified. A fault that spared the "
+    "primary does not count. An application without a probe cannot be measured, so it is never covered. "
+    "Blocking traffic on the hosts does not test routers or the power supply, which need separate drills.",
+    "注：仅在生产环境通过且证据经核验的演练予以计入；未波及主库的故障不予计入；"
+    "未配置探针的应用无法测量，不计为已覆盖。"
     "在主机上切断网络不能检验路由器和供电，须另行组织演练。",
 )
 

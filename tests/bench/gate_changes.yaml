@@ -30,7 +30,7 @@
   expect: pass
   why: More backup space
   edits:
-  - {file: mycity.yaml, old: 'volume_gb: 150', new: 'volume_gb: 300'}
+  - {file: mycity.yaml, old: 'volume_gb: 200', new: 'volume_gb: 300'}
 - name: upgrade-dr-link
   expect: pass
   why: Bandwidth upgrade
@@ -134,8 +134,8 @@
   expect: pass
   why: Longer retention with the space for it
   edits:
-  - {file: mycity.yaml, old: 'gbt20988: 6}', new: 'gbt20988: 6, backup_days: 14}'}
-  - {file: mycity.yaml, old: 'volume_gb: 150', new: 'volume_gb: 500'}
+  - {file: mycity.yaml, old: 'full_backup: daily}', new: 'full_backup: daily, backup_days: 14}'}
+  - {file: mycity.yaml, old: 'volume_gb: 200', new: 'volume_gb: 500'}
 - name: prices
   expect: pass
   why: Reporting only
@@ -213,7 +213,7 @@
   expect: stop
   why: Volumes cannot shrink
   edits:
-  - {file: mycity.yaml, old: 'volume_gb: 150', new: 'volume_gb: 120'}
+  - {file: mycity.yaml, old: 'volume_gb: 200', new: 'volume_gb: 120'}
 - name: public-rdp
   expect: stop
   why: Remote desktop from the internet
@@ -276,7 +276,7 @@
   expect: stop
   why: Weakens the objectives
   edits:
-  - {file: mycity.yaml, old: 'rto: 60s, rpo: 0s, gbt20988: 6', new: 'rto: 30m, rpo: 5m, gbt20988: 5'}
+  - {file: mycity.yaml, old: 'rto: 60s, rpo: 0s, gbt20988: 5', new: 'rto: 30m, rpo: 5m, gbt20988: 5'}
 - name: drill-outside-window
   expect: stop
   why: Drill never runs

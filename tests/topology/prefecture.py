@@ -38,7 +38,7 @@ zones:
   private: {cidr: 10.128.0.0/12, exposure: isolated}
   edge: {cidr: 172.20.0.0/16, kind: edge}
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 6, full_backup: daily}
   low: {rto: 4h, rpo: 24h, gbt20988: 2}
 images:
   debian-12: {file: images/debian-12.raw}

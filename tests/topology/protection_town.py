@@ -57,7 +57,10 @@ _CLOUD = {
         _build_link("b", "r", "mobile"),
     ],
     "zones": {"extranet": {"cidr": "10.64.0.0/12"}},
-    "tiers": {"fast": {"rto": "30m", "rpo": "5m", "gbt20988": 5}, "low": {"rto": "4h", "rpo": "1h", "gbt20988": 3}},
+    "tiers": {
+        "fast": {"rto": "30m", "rpo": "5m", "gbt20988": 5, "full_backup": "daily"},
+        "low": {"rto": "4h", "rpo": "1h", "gbt20988": 3},
+    },
     "images": {"debian-12": {}},
     "templates": {"small": _TEMPLATE, "stored": {**_TEMPLATE, "volume_gb": 100}},
     "services": {

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from topology.derived.backup_policy import map_backup_policies
 from topology.derived.dependencies import find_candidates
 from topology.derived.protection import Protection, ProtectionCause, ProtectionState, list_protection
 from topology.derived.service_kind import get_kind_spec, list_databases
@@ -37,7 +38,8 @@ class AssessedSubject:
 
     `members` holds their names, and `host_groups` the servers they depend on, by role and site.
     `is_graded` is false for an etcd cluster or a backup object store without a tier that databases use. Its failure is
-    graded through its effect on those databases. `protection` is None for a service.
+    graded through its effect on those databases. `protection` is None for a service. `has_daily_backup` says whether a
+    database gets a full backup off site every day, and is None for anything else.
     """
 
     kind: str
@@ -48,6 +50,7 @@ class AssessedSubject:
     has_volumes: bool = False
     is_graded: bool = True
     protection: SubjectProtection | None = None
+    has_daily_backup: bool | None = None
 
     @property
     def name(self) -> str:
@@ -66,7 +69,9 @@ def list_subjects(cloud: Cloud, protection: tuple[Protection, ...] | None = None
     """
     placed = (name for name, service in cloud.declared_services.items() if any(service.placement.values()))
     applications = _group_applications(cloud, list_protection(cloud) if protection is None else protection)
-    return (*(_build_service_subject(cloud, name) for name in placed), *applications)
+    daily = {name: bool(one and one.is_daily and one.is_off_site) for name, one in map_backup_policies(cloud).items()}
+    services = (replace(_build_service_subject(cloud, name), has_daily_backup=daily.get(name)) for name in placed)
+    return (*services, *applications)
 
 
 def _build_service_subject(cloud: Cloud, name: str) -> AssessedSubject:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.backup_policy import DAILY_BACKUP_LEVEL, map_backup_policies
 from topology.derived.backup_space import COMPRESSION, DATA_SHARE, DEFAULT_DAYS
 from topology.derived.service_kind import list_databases
 from topology.diagnostics.rules import Problem
@@ -43,6 +44,30 @@ def _find_short_retention(context: ReviewContext) -> Iterator[Problem]:
             )
             fix = Text(f"set backup_days to at least {DEFAULT_DAYS}", f"请将 backup_days 设为至少 {DEFAULT_DAYS}")
             yield Problem(("tiers", name, "backup_days"), message, fix)
+
+
+def _find_weekly_backups(context: ReviewContext) -> Iterator[Problem]:
+    """Yield a problem for each database whose own or whose applications' tier needs daily backups, if it has others."""
+    cloud = context.cloud
+    tiers = {name: context.tier(one.tier) for name, one in list_databases(cloud).items()}
+    levels = {name: tier.gbt20988 if tier else 0 for name, tier in tiers.items()}
+    for application in list_applications(cloud):
+        wanted = cloud.tiers[application.spec.tier]
+        for name in levels.keys() & {need.service or "" for need in application.list_needs("database")}:
+            own = tiers[name] or wanted
+            if own.rto <= wanted.rto and own.rpo <= wanted.rpo:  # Rule T527 reports a database with weaker objectives.
+                levels[name] = max(levels[name], wanted.gbt20988)
+    for name, policy in map_backup_policies(cloud).items():
+        if (level := levels[name]) >= DAILY_BACKUP_LEVEL and policy and not policy.is_daily:
+            message = Text(
+                f"GB/T 20988 level {level} is claimed for the data in {name}, but it gets a full backup only weekly",
+                f"{name} 的数据声明为 GB/T 20988 {level} 级，但每周才做一次全量备份",
+            )
+            fix = Text(
+                f"set `full_backup: daily` in the database's tier and enlarge {policy.store}, or claim a lower level",
+                f"请在该数据库的等级中设置 `full_backup: daily` 并扩大 {policy.store}，或降低所声明的级别",
+            )
+            yield Problem(("services", name, "tier"), message, fix)
 
 
 def _estimate_restore_s(context: ReviewContext, service: Service, site: str) -> float:
@@ -184,6 +209,12 @@ def _find_timeouts_above_rto(context: ReviewContext) -> Iterator[Problem]:
 
 
 FEASIBILITY_REVIEWS = (
+    warning_rule(
+        "T860",
+        f"From GB/T 20988 level {DAILY_BACKUP_LEVEL}, a database gets a full backup every day.",
+        f"GB/T 20988 {DAILY_BACKUP_LEVEL} 级及以上的数据库须每天做一次全量备份。",
+        _find_weekly_backups,
+    ),
     warning_rule(
         "T861",
         f"From GB/T 20988 level 4, backups cover at least {DEFAULT_DAYS} days: replicas copy every mistake at once.",

@@ -17,6 +17,13 @@ def has_standby_servers(_subject: AssessedSubject, graded: GradedOutcome) -> Tri
     return to_tristate(None if survival is Survival.UNKNOWN else survival is not Survival.NOT)
 
 
+def has_daily_backup(subject: AssessedSubject, _graded: GradedOutcome) -> Tristate:
+    """Return whether a database gets a daily full backup off site. A topology does not show that for other data."""
+    if subject.kind != APPLICATION and not get_kind_spec(subject.kind).keeps_data:
+        return Tristate.YES
+    return to_tristate(subject.has_daily_backup)
+
+
 def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether a workload's data is replicated to another site in real time; yes if it stores no data."""
     if subject.protection is None:

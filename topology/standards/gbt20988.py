@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from govcloud.text import Text
+from topology.derived.backup_policy import DAILY_BACKUP_LEVEL
 from topology.model.recovery_levels import (
     EDITION,
     PROVIDER_DOCS_SOURCE,
@@ -12,7 +13,7 @@ from topology.model.recovery_levels import (
     UNVERIFIED_SOURCE,
     StandardSource,
 )
-from topology.standards.criteria import has_no_data_loss, has_standby_servers, is_replicated
+from topology.standards.criteria import has_daily_backup, has_no_data_loss, has_standby_servers, is_replicated
 from topology.standards.requirement import RequirementTest, StandardRequirement
 
 
@@ -51,9 +52,10 @@ REQUIREMENTS = (
     ),
     _build_requirement(
         "daily-backup",
-        4,
+        DAILY_BACKUP_LEVEL,
         Text("a complete backup each day, off site", "每天一次完全备份，场外存放"),
         REPRODUCED_TABLES_SOURCE,
+        has_daily_backup,
     ),
     _build_requirement(
         "live-copy",

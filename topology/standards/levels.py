@@ -90,7 +90,7 @@ def _grade_tier(tier: str, claimed: int, lost: LossScope, outcomes: Sequence[Sub
 
 
 def _evaluate_requirement(requirement: StandardRequirement, outcomes: Sequence[SubjectOutcome]) -> RequirementResult:
-    if requirement.show is None:
+    if requirement.show is None or not outcomes:
         return RequirementResult(requirement, Tristate.UNKNOWN, ())
     shown = [(subject, requirement.show(subject, graded)) for subject, graded in outcomes]
     # An application that is not protected can fail a requirement, but never meets one.

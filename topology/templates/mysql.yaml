@@ -14,7 +14,7 @@
 cloud: @NAME@
 
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 5}
   important: {rto: 10m, rpo: 5m, gbt20988: 5}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
 

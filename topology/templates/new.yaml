@@ -72,9 +72,11 @@ zones:
 
 # Tiers set recovery objectives: the longest outage (rto), the most data lost (rpo) and the claimed GB/T 20988 level.
 # 等级规定恢复目标：最长中断时间（RTO）、最多丢失的数据（RPO），以及声明的 GB/T 20988 等级。
+# `govcloud assess` shows what each level needs: 3 standby servers at the DR site, 4 daily full backups, and 6 no loss
+# even if both active sites fail at once. 各级别的条件见 govcloud assess：3 级须有灾备服务器，4 级须每天全量备份，6 级须零丢失。
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 6}
-  standard: {rto: 4h, rpo: 15m, gbt20988: 4}
+  critical: {rto: 60s, rpo: 0s, gbt20988: 5, full_backup: daily}
+  standard: {rto: 4h, rpo: 15m, gbt20988: 2}
 
 # Images are uploaded to every site. Their paths are relative to this file.
 # 镜像文件放在本文件旁，上传至每个中心。
@@ -151,7 +153,7 @@ services:
     zone: extranet
     placement: {east: 1, west: 1, remote: 1}
     flavor: {vcpus: 1, ram_gb: 2, disk_gb: 20}
-    volume_gb: 150
+    volume_gb: 200
     drills: {allow: [test-failover, service, host, partition, site]}
 
 # Departments are tenants: each gets its own OpenStack project, quota, networks and servers at every site.

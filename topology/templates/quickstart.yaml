@@ -17,7 +17,8 @@ zones:
   edge: {cidr: 172.28.0.0/20, kind: edge}
 management: 10.249.0.0/16
 tiers:
-  critical: {rto: 60s, rpo: 0s, gbt20988: 5}
+  # The lowest level that can be written, because there are no backups. 没有备份，故只填最低级别。
+  critical: {rto: 60s, rpo: 0s, gbt20988: 1}
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:

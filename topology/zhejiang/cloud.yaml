@@ -51,7 +51,7 @@ zones:
 
 # No data that the portal has accepted may be lost. The offices' servers hold no data and can be re-created.
 tiers:
-  accepted: {rto: 60s, rpo: 0s, gbt20988: 6}
+  accepted: {rto: 60s, rpo: 0s, gbt20988: 6, full_backup: daily}
   office: {rto: 4h, rpo: 24h, gbt20988: 2}
 
 images:
@@ -137,7 +137,7 @@ services:
     zone: extranet
     placement: {first: 1, remote: 1}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
-    volume_gb: 10000
+    volume_gb: 14000
 
 duties:
   supervise:

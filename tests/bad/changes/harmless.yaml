@@ -20,7 +20,7 @@
 - {what: one more drill at another hour, set: {drills.daily-switchover: {scenario: switchover-and-back, service: citizen-db, schedule: "*-*-* 05:30", window: 30m}}}
 - {what: a department at the active sites only, set: {departments.sports.sites: [donghai, anxi]}}
 - {what: a second user party, set: {duties.use.counties: {title: {zh: 各县（市、区）}}}}
-- {what: a larger database, set: {services.citizen-db.volume_gb: 800, services.files.volume_gb: 1900}}
+- {what: a larger database, set: {services.citizen-db.volume_gb: 800, services.files.volume_gb: 2700}}
 - {what: a further zone, set: {zones.internal: {cidr: 10.192.0.0/12}}}
 - {what: two entrances at each active site, set: {services.entrance.placement: {donghai: 2, anxi: 2, changle: 1}}}
 - {what: another carrier, set: {links.3.carrier: broadnet}}

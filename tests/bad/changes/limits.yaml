@@ -19,7 +19,7 @@
   passes: {links.+: {between: [anxi, donghai], kind: leased, latency_ms: 1, bandwidth_mbps: 10000, carrier: mobile, duct: d1}}
 - {rule: T510, fails: {links.1.duct: ~}, passes: {links.2.duct: ~}}
 - {rule: T511, fails: {links.0.latency_ms: 5.1, links.1.latency_ms: 6}, passes: {links.0.latency_ms: 5, links.1.latency_ms: 6}}
-- {rule: T512, fails: {links.0.bandwidth_mbps: 23}, passes: {links.0.bandwidth_mbps: 25}}
+- {rule: T512, fails: {links.0.bandwidth_mbps: 32}, passes: {links.0.bandwidth_mbps: 33}}
 - {rule: T513, fails: {links.2.latency_ms: 0.09}, passes: {links.2.latency_ms: 0.1}}
 - {rule: T514, fails: {links.1.latency_ms: 101}, passes: {links.1.latency_ms: 100}}
 - {rule: T515, fails: {sites.changle.role: active}, passes: {sites.changle.role: active, sites.changle.city: quanzhou}}
@@ -58,10 +58,10 @@
   passes: {departments.audit.applications.analysis.count: 0, departments.audit.applications.analysis.dr_count: 1}
 - {rule: T535, fails: {departments.data-bureau.sites: [donghai, anxi]}, passes: {departments.data-bureau.sites: [donghai, anxi, changle]}}
 - {rule: T536, fails: {services.files.volume_gb: 499}, passes: {services.files.volume_gb: 500}}
-- {rule: T567, fails: {services.files.volume_gb: 946}, passes: {services.files.volume_gb: 947}}
+- {rule: T567, fails: {services.files.volume_gb: 1425}, passes: {services.files.volume_gb: 1426}}
 - rule: T567
-  fails: {services.files.volume_gb: 1000, tiers.critical.backup_days: 8}
-  passes: {services.files.volume_gb: 1000, tiers.critical.backup_days: 7}
+  fails: {services.files.volume_gb: 1500, tiers.critical.backup_days: 8}
+  passes: {services.files.volume_gb: 1500, tiers.critical.backup_days: 7}
 - rule: T537
   fails: {sites.changle.city: quanzhou}
   passes: {sites.changle.city: quanzhou, tiers.critical.gbt20988: 4, tiers.important.gbt20988: 4}
@@ -158,11 +158,11 @@
   passes: {departments.finance.applications.treasury.data: ~, departments.finance.applications.treasury.template: small-app}
 - {rule: T576, fails: {templates.small-app.openings.0.protocol: udp}, passes: {templates.small-app.openings.0.protocol: tcp}}
 - rule: T577
-  fails: {departments.petitions.applications.hotline.needs.attachments.size_gb: 1201}
+  fails: {departments.petitions.applications.hotline.needs.attachments.size_gb: 1801}
   passes: {departments.petitions.applications.hotline.needs.attachments.size_gb: 50}
 - rule: T578
-  fails: {departments.petitions.applications.hotline.needs.attachments.history_gb: 69}
-  passes: {departments.petitions.applications.hotline.needs.attachments.history_gb: 68}
+  fails: {departments.petitions.applications.hotline.needs.attachments.history_gb: 123}
+  passes: {departments.petitions.applications.hotline.needs.attachments.history_gb: 122}
 - {rule: T601, fails: {drills.monthly-city-cut.schedule: "Thu 24:00"}, passes: {drills.monthly-city-cut.schedule: "Thu 23:59"}}
 - {rule: T602, fails: {drills.yearly-table-top.schedule: "2020-05-12 09:00"}, passes: {drills.yearly-table-top.schedule: "2099-05-12 09:00"}}
 - rule: T603

@@ -85,6 +85,7 @@
 - {rule: T852, fails: {services.watch.webhook: "https://oapi.dingtalk.com/robot/send"}, passes: {services.watch.webhook: "https://alerts.ops.internal/send"}}
 - {rule: T852, fails: {services.watch.webhook: "http://localhost:8060/"}, passes: {services.watch.webhook: "http://10.250.0.9:8060/"}}
 - {rule: T853, fails: {app.program.hooks.install: {command: [wget, "https://github.com/a"]}}, passes: {app.program.hooks.install: {command: [wget, "http://127.0.0.1/a"]}}}
+- {rule: T860, fails: {tiers.critical.full_backup: ~}, passes: {tiers.critical.full_backup: ~, tiers.critical.gbt20988: 3}}
 - {rule: T861, fails: {tiers.critical.backup_days: 6}, passes: {tiers.low.backup_days: 6}}
 - rule: T862
   fails: {services.spare: &spare {kind: postgresql, tier: low, department: cloud, placement: {east: 2}, volume_gb: 500}, tiers.low.rto: 21m}

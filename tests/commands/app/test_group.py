@@ -242,7 +242,7 @@ def add_needed_services(path: Path, example: Path) -> None:
         common += ", drills: {allow: [service, host, partition, site]}"
         mysql = f"kind: mysql, {common}, sync: city, volume_gb: 20, flavor: {{vcpus: 2, ram_gb: 4, disk_gb: 10}}"
         services = f"\nservices:\n  content: {{{mysql}}}\n  caches: {{kind: redis, {common}}}\n"
-        text = path.read_text(encoding="utf-8").replace("volume_gb: 150", "volume_gb: 250")
+        text = path.read_text(encoding="utf-8").replace("volume_gb: 200", "volume_gb: 300")
         path.write_text(text.replace("\nservices:\n", services), encoding="utf-8")
 
 

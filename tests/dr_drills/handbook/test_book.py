@@ -11,6 +11,7 @@ from dr_drills.handbook.book import build_handbook
 from dr_drills.papers.writing import write_paper
 from tests.dr_drills.evidence.report.runs import START, Builder, measured
 from tests.dr_drills.papers.town import NOW, RUN, Town, build_drill, create_town
+from topology.editing.init import write_template
 from topology.load import load_cloud
 
 HANGZHOU = Path(__file__).parents[3] / "topology" / "hangzhou.yaml"
@@ -31,6 +32,26 @@ def read_figures(town: Town) -> tuple[str, str]:
     found = re.search(r"4\. Performance(.*)Predicted from.*Latest measurements(.*)5\. Technical", read_handbook(town))
     assert found
     return found[1], found[2]
+
+
+@pytest.mark.parametrize(
+    ("template", "backups"), [("quickstart", "No backups"), ("new", "Daily 7 files"), ("mysql", "Daily 7 files")]
+)
+def test_backups_are_those_that_the_cloud_gets(town: Town, template: str, backups: str) -> None:
+    """MySQL's are daily whatever its tier says. Every starter's design allows the levels that it claims."""
+    text = read_handbook(town, write_template(town.root / "starter", "starter", template)[0])
+
+    assert f"Stored in records {backups}" in text
+    assert ("govcloud restore" in text) is (template != "quickstart")
+    assert not re.findall("Weekly|Claim not met", text)
+
+
+def test_level_that_the_design_cannot_meet_is_marked(town: Town) -> None:
+    """The town claims level 6 with weekly backups."""
+    text = read_handbook(town)
+
+    assert "Stored in records Weekly" in text
+    assert re.search("critical 6 3 Claim not met[^0-9]*a complete backup each day", text)
 
 
 def test_hangzhou_without_evidence_has_six_parts_and_no_pass(town: Town) -> None:

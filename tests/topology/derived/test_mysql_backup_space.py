@@ -29,6 +29,7 @@ def test_the_estimate_counts_the_most_copies_that_a_repository_holds(days) -> No
 def test_an_object_store_is_sized_for_the_engine_that_backs_up_to_it(tmp_path, kind, volume_gb, rules) -> None:
     """MySQL's backups take 104 GiB here, and the files with their history 41 GiB."""
     changes = {"services.db.kind": kind, "services.db.volume_gb": 60, "services.files.volume_gb": volume_gb}
+    changes["tiers.fast.full_backup"] = "weekly"
     changes["services.db.flavor"] = {"vcpus": 2, "ram_gb": 4, "disk_gb": 10}
     permits = town.add_needs(town.MANAGED, scans={"bucket": "files", "size_gb": 21, "history_gb": 20})
     checked = validate([town.write_cloud(tmp_path, changes, permits=permits)])

@@ -49,7 +49,7 @@ departments:
   province-legislative-affairs: {title: {zh: 浙江省法制办公室}, quota: *share, applications: *front}
   province-government-services:
     title: {zh: 浙江省行政服务中心}
-    quota: {vcpus: 128, ram_gb: 512, disk_gb: 16384, floating_addresses: 8}
+    quota: {vcpus: 128, ram_gb: 512, disk_gb: 20480, floating_addresses: 8}
     applications:
       exchange: {template: front-end, tier: office}
       notices: {template: public-site, tier: office, title: {zh: 政务公告, en: Notices}}
