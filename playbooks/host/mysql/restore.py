@@ -19,6 +19,8 @@ from playbooks.host.mysql.settings import HOME, Database, Settings, ToolFailed, 
 Document = dict[str, Any]
 COMPARED = scratch.FOLDER / "compared.json"
 """The checksums that the operator was shown. A restore or load that did not finish has none."""
+RESTORED_AT = scratch.FOLDER / "restored-at.json"
+"""The time that the temporary server was restored to. A loaded dump has none."""
 
 
 def describe_progress(action: str) -> Document | str:
@@ -90,6 +92,7 @@ def compare(settings: Settings, at: float, databases: list[str], table_to_replac
             snapshots = backup.store_logs(settings)
         others = {one.name for one in settings.databases}.difference(databases)
         label = scratch.restore_time(settings, snapshots, at, others)
+        write_record(RESTORED_AT, at)
         for database in databases:
             tables.require_no_foreign_keys(live, restored, database, table_to_replace)
         return {"backup": label, **_compare_servers(live, restored, databases)}
@@ -121,7 +124,7 @@ def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
             accounts.reserve_account(live, target)
         else:
             accounts.apply_accounts(live, settings)
-        return tables.replace_database(live, restored, target, survey, table)
+        return tables.replace_database(live, restored, target, survey, table, read_record(RESTORED_AT, None))
 
 
 def clean_up(settings: Settings) -> None:

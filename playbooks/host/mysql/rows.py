@@ -5,14 +5,12 @@ mysqldump does not: it rounds a FLOAT to six digits, converts text, and lets MyS
 
 from __future__ import annotations
 
-import json
-import re
 import tempfile
 from collections.abc import Generator, Sequence
-from decimal import Decimal
 from itertools import pairwise
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from playbooks.host.mysql.json_values import build_json_literal, expand_json_marks, hash_json_types
 from playbooks.host.mysql.server import Server, build_command, quote, stream_output
 
 BATCH_ROWS = 10_000
@@ -129,6 +127,8 @@ def _build_checked_value(column: TableColumn) -> str:
         return f"IFNULL(CAST({name} AS UNSIGNED), -1), CAST({name} AS BINARY)"
     if column.kind in SHORT_STRINGS:
         return f"IFNULL(LENGTH({name}), -1), CAST({name} AS BINARY)"
+    if column.kind == "json":
+        return f"IFNULL(SHA1({name}), ''), {hash_json_types(name)}"
     return f"IFNULL(SHA1({name}), '')"
 
 
@@ -143,30 +143,9 @@ def _build_literal(column: TableColumn) -> str:
         # MySQL's other conversions to text cut a DOUBLE off after 22 characters.
         value = f"CAST(CAST({name} AS DOUBLE) AS JSON)" if column.kind in FLOATS else name
         return f"""CONCAT("'", {value}, "'")"""
-    if column.kind == "json":  # J marks a document that would change if MySQL parsed its text
-        is_stable = f"CAST(CAST(CAST({name} AS CHAR) AS JSON) AS BINARY) = CAST({name} AS BINARY)"
-        return f"CONCAT(IF({is_stable}, '_utf8mb4 0x', 'J'), HEX(CAST({name} AS BINARY)))"
+    if column.kind == "json":
+        return build_json_literal(name)
     return f"""CONCAT("x'", HEX({name}), "'")"""
-
-
-def _build_json(value: Any) -> str:
-    """Return the SQL that constructs a parsed JSON value, whose fractions are their text as bytes."""
-    if isinstance(value, dict):
-        return f"JSON_OBJECT({','.join(_build_json(part) for pair in value.items() for part in pair)})"
-    if isinstance(value, list):
-        return f"JSON_ARRAY({','.join(map(_build_json, value))})"
-    if isinstance(value, str):
-        return f"_utf8mb4 x'{value.encode().hex()}'"
-    if isinstance(value, bytes):  # it was a DECIMAL unless MySQL prints a DOUBLE like that
-        text, number = value.decode(), float(value)
-        is_double = text == f"{Decimal(repr(number)):f}" and (not number or 1e-15 <= abs(number) < 1e15)
-        return f"{text}e0" if is_double else text
-    return json.dumps(value)
-
-
-def _expand_json(found: re.Match[bytes]) -> bytes:
-    document = json.loads(bytes.fromhex(found[1].decode()), parse_float=str.encode)
-    return f"CAST({_build_json(document)} AS JSON)".encode()
 
 
 def read_batches(
@@ -188,5 +167,5 @@ def read_batches(
                 *rows, rest = b"".join(pending).split(b"\n")
                 pending = [rest]
                 for start in range(0, len(rows), BATCH_ROWS):
-                    text = b",".join(batch := rows[start : start + BATCH_ROWS])
-                    yield len(batch), re.sub(rb"J(\w+)", _expand_json, text) if b"J" in text else text
+                    batch = rows[start : start + BATCH_ROWS]
+                    yield len(batch), expand_json_marks(b",".join(batch))

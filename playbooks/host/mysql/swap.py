@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import signal
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 import pymysql
@@ -59,9 +59,18 @@ def recover_put_back() -> None:
 
 
 def swap_tables(
-    live: Server, scratch: Server, database: Database, table: str, old: Sequence[str], new: Sequence[str]
+    live: Server,
+    scratch: Server,
+    database: Database,
+    table: str,
+    names: tuple[Sequence[str], Sequence[str]],
+    finish: Callable[[], None],
 ) -> list[str]:
-    """Replace the tables `old` with the staged ones, and return the name of the database that keeps them, if any."""
+    """Replace tables with the staged ones, and return the name of the database that keeps them, if any.
+
+    `names` are those of the old and the new tables. `finish` is called when the application can no longer write.
+    """
+    old, new = names
     name, collation = database.name, read_collation(live, database.name)
     kept = f"govcloud_kept_{time.strftime('%Y%m%d_%H%M%S', time.gmtime())}_{name}"[:64]
     present = read_programs(live, name, table)
@@ -80,6 +89,7 @@ def swap_tables(
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # the application would wait for the recovery
         signal.signal(number, signal.SIG_IGN)
     lock_account(live, database.user)
+    finish()
     drop_programs(live, name, obstacles)
     moves = [f"{quote(name, one)} TO {quote(kept, one)}" for one in old]
     moves += [f"{quote(STAGING, one)} TO {quote(name, one)}" for one in new]

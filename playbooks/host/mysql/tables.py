@@ -9,6 +9,7 @@ from typing import Any
 from playbooks.host.mysql import rows
 from playbooks.host.mysql.accounts import read_sizes
 from playbooks.host.mysql.backup import require_room
+from playbooks.host.mysql.counters import find_lost_counters, raise_counters
 from playbooks.host.mysql.loading import TableLoad, prepare_session, read_zone
 from playbooks.host.mysql.other_engines import list_unsaved_tables
 from playbooks.host.mysql.programs import create_programs, read_programs
@@ -89,16 +90,22 @@ def require_no_foreign_keys(live: Server, scratch: Server, database: str, table:
         raise ToolFailed("foreign-key", table)
 
 
-def replace_database(live: Server, scratch: Server, database: Database, survey: Survey, table: str = "") -> list[str]:
+def replace_database(
+    live: Server, scratch: Server, database: Database, survey: Survey, table: str, at: float | None
+) -> list[str]:
     """Load the temporary server's database, or one table, beside the live one, and swap them if it matches `survey`.
 
-    Return the name of the database that keeps the replaced tables, if there were any. Raises ToolFailed.
+    `at` is the restore point, or None for a dump, whose tables keep the counters of their source. Return the name of
+    the database that keeps the replaced tables, if there were any. Raises ToolFailed.
     """
     require_no_foreign_keys(live, scratch, database.name, table)
     with open_staging(live):
         new, _ = _stage_tables(live, scratch, database, survey, table, 1)
         old = [one for one in list_tables(live, database.name) if table in {"", one}]
-        return swap_tables(live, scratch, database, table, old, new)
+        if at is None:
+            return swap_tables(live, scratch, database, table, (old, new), lambda: None)
+        finish = partial(raise_counters, live, database.name, find_lost_counters(live, database.name, at))
+        return swap_tables(live, scratch, database, table, (old, new), finish)
 
 
 def rehearse_replacement(live: Server, scratch: Server, database: Database, survey: Survey, share: float) -> float:
