@@ -170,7 +170,8 @@ def _list_servers(
 
 def _describe_need(cloud: Cloud, need: ResolvedNeed, upstreams: list[dict[str, Any]]) -> dict[str, Any]:
     described: dict[str, Any] = {"key": need.key, "kind": need.kind}
-    described |= need.spec.model_dump(mode="json", include={"sql_files", "length"}, exclude_defaults=True)
+    options = {"sql_files", "sql_files_applied", "length"}
+    described |= need.spec.model_dump(mode="json", include=options, exclude_defaults=True)
     for upstream in upstreams:
         if (upstream["kind"], upstream["name"]) == _identify_upstream(need):
             described["port"] = upstream["port"]

@@ -203,10 +203,17 @@ def _find_dropped_data(change: TopologyChange) -> Iterator[Harm]:
 def _find_deleting_sql_files(
     change: TopologyChange, old: DeclaredApplication, new: DeclaredApplication
 ) -> Iterator[Harm]:
-    """Judge the program files that are appended to `sql_files`. The first ones run only in an empty database."""
+    """Judge the program files that are appended to `sql_files`, or newly declared not to be applied yet.
+
+    Without that declaration, the first files run only in an empty database.
+    """
     text = change.head.program_texts.get((new.spec.program and new.spec.program.files) or "")
     for key, was, now in pair_entries(old.spec.needs, new.spec.needs):
-        for path in (one for one in now.sql_files if was.sql_files and one not in was.sql_files):
+        appended = (one for one in now.sql_files if was.sql_files and one not in was.sql_files)
+        released = (
+            one for one, applied in now.sql_files_applied.items() - was.sql_files_applied.items() if not applied
+        )
+        for path in sorted({*appended, *released}):
             script = "\n".join(line.text for line in text.files.get(path, ())) if text else ""
             if TABLE_DELETION.search(strip_sql_comments(script)):
                 message = Text(

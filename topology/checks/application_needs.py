@@ -42,10 +42,12 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "memory_mb": ("cache",),
     "keyspace_events": ("cache",),
     "sql_files": ("database",),
+    "sql_files_applied": ("database",),
     "generated_keys": ("database",),
     "length": ("secret",),
     "name": ("database", "bucket", "folder", "cache", "secret"),
 }
+_DEFAULT_NEED = Need()
 _SYSTEM_TREES = ("/bin", "/etc", "/lib", "/lib64", "/root", "/sbin", "/tmp", "/usr/bin", "/usr/lib", "/usr/sbin")  # noqa: S108 - only compared
 """Directories that cannot hold a replicated folder: a host needs them before the mount, or empties them at boot."""
 
@@ -83,7 +85,7 @@ def _find_misplaced_options(_cloud: Cloud, application: DeclaredApplication) -> 
         if len(kinds) != 1:
             continue
         for option, allowed in _KINDS_BY_OPTION.items():
-            if kinds[0] not in allowed and getattr(need, option) != Need.model_fields[option].default:
+            if kinds[0] not in allowed and getattr(need, option) != getattr(_DEFAULT_NEED, option):
                 message = Text(
                     f"{option} has no effect on a `needs` entry of kind {kinds[0]}",
                     f"{option} 对 {kinds[0]} 类型的需求无效",
@@ -109,6 +111,9 @@ def _list_unusable_options(application: DeclaredApplication, need: Need) -> Iter
     if need.database and need.time_zone and not find_time_zone(need.time_zone):
         message = Text(f"there is no time zone {need.time_zone}", f"没有时区 {need.time_zone}")
         yield "time_zone", message, suggest_value(need.time_zone, sorted(available_timezones()))
+    if need.database and (unlisted := ", ".join(sorted(need.sql_files_applied.keys() - need.sql_files))):
+        message = Text(f"{unlisted} is not in sql_files", f"{unlisted} 不在 sql_files 中")
+        yield "sql_files_applied", message, Text("use the paths of sql_files", "请使用 sql_files 中的路径")
     if need.database and need.sql_files and not application.is_managed:
         message = Text("sql_files are read on the hosts of a managed application", "sql_files 须从托管应用的主机读取")
         fix = Text("add a `program`, or use `govcloud app load`", "请添加 `program`，或使用 `govcloud app load`")

@@ -162,6 +162,13 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "the `migrate` hook.",
             "托管应用主机上的 SQL 文件；每个文件在 `migrate` 钩子之前按顺序在 `database` 中只执行一次。",
         ),
+        "sql_files_applied": Text(
+            "For a database that had tables before its `sql_files` were first deployed, as after `app load`: whether "
+            "each file has already been applied to them (`true`) or must run (`false`). `deploy` stops until this "
+            "is set.",
+            "数据库在首次部署 `sql_files` 之前已有表时（如 `app load` 之后），逐个说明文件已执行过（`true`）"
+            "还是需要执行（`false`）；未说明时 `deploy` 将停止。",
+        ),
         "generated_keys": Text(
             "Whether a new MySQL table without a primary key gets an invisible one. Turn it off for migrations that "
             "add or drop a primary key in a separate statement.",

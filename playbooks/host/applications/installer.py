@@ -144,7 +144,8 @@ class Installer:
         settings, databases = self.settings, self.settings.list_needs("database")
         for need in (one for one in databases if one.sql_files):
             run = partial(run_sql_files, settings=settings, need=need, paths=self._paths)
-            yield PlannedMigration(need, f"sql-{compute_digest(need.sql_files)}", SQL_TIMEOUT_S, run)
+            version = compute_digest(need.sql_files, *sorted(need.sql_files_applied.items()))
+            yield PlannedMigration(need, f"sql-{version}", SQL_TIMEOUT_S, run)
         if hook := settings.program.hooks.get("migrate"):
             yield PlannedMigration(
                 databases[0], settings.version, hook.timeout, lambda _: self._run_hook("migrate", settings.program.user)

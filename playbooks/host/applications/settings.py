@@ -113,6 +113,7 @@ class Need:
     user: str = ""
     sql_files: Sequence[str] = ()
     length: int = 0
+    sql_files_applied: Mapping[str, bool] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True)

@@ -45,7 +45,7 @@ KEYS_WITHOUT_CASE = {
     "Service": "ttl mysql", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
     "Opening": "protocol",
     # The last four describe the program. A changed length and an appended file have tests of their own.
-    "Need": "secret application cache memory_mb sql_files generated_keys keyspace_events length",
+    "Need": "secret application cache memory_mb sql_files sql_files_applied generated_keys keyspace_events length",
     # This has its cases in test_application_clients.py.
     "Application": "clients",
     # These have their cases in test_mysql_settings_that_the_data_depends_on_cannot_change.

@@ -126,3 +126,16 @@ def test_appended_sql_file_must_keep_the_data(listed: int, script: str, count: i
     review = review_edits(tmp_path, base | {key: paths}, base | {key: paths[:listed]})
 
     assert name_findings(review) == [f"T703 {key}"] * count
+
+
+@pytest.mark.parametrize("is_applied", [True, False])
+def test_sql_file_that_is_to_run_on_loaded_data_must_keep_it(tmp_path: Path, *, is_applied: bool) -> None:
+    """Declaring an install script as not applied runs it on the loaded tables."""
+    for side in ("base", "head"):
+        write_files(tmp_path / side / "apps", FILES | {"opt/1.sql": "DROP TABLE fees;"})
+    key = f"{PERMITS}.needs.db.sql_files"
+    base = {f"{PERMITS}.program.files": "apps", key: ["/opt/1.sql"]}
+
+    review = review_edits(tmp_path, base | {f"{key}_applied": {"/opt/1.sql": is_applied}}, base)
+
+    assert name_findings(review) == ([] if is_applied else [f"T703 {key}"])

@@ -37,6 +37,8 @@ NEEDS: list[tuple[dict[str, Any], str]] = [
     ({"notes.needs.token.collation": "C"}, "T382 notes.needs.token.collation"),
     ({"notes.needs.db.generated_keys": False}, "T376 notes.needs.db.generated_keys"),
     ({"notes.needs.db.sql_files": ["/opt/a/1.sql", "/opt/a/2.sql"]}, ""),
+    ({"notes.needs.db.sql_files": ["/opt/1.sql"], "notes.needs.db.sql_files_applied": {"/opt/1.sql": True}}, ""),
+    ({"notes.needs.db.sql_files_applied": {"/opt/1.sql": True}}, "T382 notes.needs.db.sql_files_applied"),
     ({"notes.needs.db.sql_files": ["/opt/a/1.sql", "/opt/b/1.sql"]}, "T382 notes.needs.db.sql_files"),
     ({"portal.needs.x": {"database": "records", "sql_files": ["/opt/1.sql"]}}, "T382 portal.needs.x.sql_files"),
     ({"notes.needs.token.size_gb": 5}, "T382 notes.needs.token.size_gb"),

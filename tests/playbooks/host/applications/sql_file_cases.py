@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
@@ -26,11 +26,13 @@ class SqlDeployment:
     store: DatabaseRecords
     query: Callable[[str], list]
     root: Path
+    applied: dict[str, bool] = field(default_factory=dict)
 
     def deploy(self, **files: str | bytes) -> None:
         for name, text in files.items():
+            (self.root / name).parent.mkdir(exist_ok=True)
             (self.root / name).write_bytes(text.encode() if isinstance(text, str) else text)
-        need = Need("db", "database", sql_files=[f"/{name}" for name in files])
+        need = Need("db", "database", sql_files=[f"/{name}" for name in files], sql_files_applied=self.applied)
         run_sql_files(self.store, build_settings(), need, HostPaths(self.root))
 
     def read_refusal(self, **files: str | bytes) -> str:
@@ -71,10 +73,44 @@ def check_loaded_data_is_kept(deployment: SqlDeployment) -> None:
     deployment.query("CREATE TABLE fees (id int PRIMARY KEY, due int)")
     deployment.query("INSERT INTO fees VALUES (1, 70)")
 
-    deployment.deploy(schema=SCHEMA)
-    deployment.deploy(schema=SCHEMA, later=RAISE)
+    assert "/schema, /upgrade" in deployment.read_refusal(schema=SCHEMA, upgrade=RAISE)
+    deployment.applied["/schema"] = True
+    assert "/upgrade" in deployment.read_refusal(schema=SCHEMA, upgrade=RAISE)
+    assert deployment.read_due() == 70
 
-    assert deployment.read_due() == 71
+    deployment.applied["/upgrade"] = False
+    deployment.deploy(schema=SCHEMA, upgrade=RAISE)
+    deployment.deploy(schema=SCHEMA, upgrade=RAISE, later=RAISE)
+    assert deployment.read_due() == 72
 
 
-CASES = (check_each_file_runs_once, check_a_failed_file_runs_again, check_loaded_data_is_kept)
+def check_a_file_that_version_1_skipped_can_run(deployment: SqlDeployment) -> None:
+    deployment.query("CREATE TABLE fees (id int PRIMARY KEY, due int)")
+    deployment.query("INSERT INTO fees VALUES (1, 70)")
+    deployment.store.swap(deployment.store.read(), "sql-files", {"skipped": ["schema", "upgrade"]})
+
+    assert "/upgrade" in deployment.read_refusal(schema=SCHEMA, upgrade=RAISE, later=RAISE)
+    deployment.applied |= {"/schema": True, "/upgrade": False}
+    deployment.deploy(schema=SCHEMA, upgrade=RAISE, later=RAISE)
+
+    assert deployment.read_due() == 72
+
+
+def check_another_file_of_the_same_name_is_not_skipped(deployment: SqlDeployment) -> None:
+    deployment.applied["/v1/upgrade"] = True  # it says nothing about an empty database
+    deployment.deploy(**{"v1/schema": SCHEMA, "v1/upgrade": RAISE})
+
+    assert "/v2/upgrade" in deployment.read_refusal(**{"v2/schema": SCHEMA, "v2/upgrade": 2 * RAISE})
+    deployment.applied["/v2/upgrade"] = True
+    deployment.deploy(**{"v2/schema": SCHEMA, "v2/upgrade": 2 * RAISE})
+
+    assert deployment.read_due() == 11
+
+
+CASES = (
+    check_each_file_runs_once,
+    check_a_failed_file_runs_again,
+    check_loaded_data_is_kept,
+    check_a_file_that_version_1_skipped_can_run,
+    check_another_file_of_the_same_name_is_not_skipped,
+)
