@@ -195,8 +195,8 @@ def rebuild_cluster(
     report = CLUSTER_REBUILDERS[service.kind](service, at, approval, partial(_show_comparison, console), confirm)
     show_applied_changes(console, report)
     for copy in report.copies:
-        at = format_time(copy.at)
-        console.say(Text(f"last restored transaction: {at}", f"恢复出的最后一个事务的时间为 {at}"))
+        last = format_time(copy.at)
+        console.say(Text(f"last restored transaction: {last}", f"恢复出的最后一个事务的时间为 {last}"))
     if not report.exit_code:
         finish = f"govcloud deploy {service.path}"
         console.say(
