@@ -46,7 +46,7 @@ class DumpRoles:
         self._application, self.given = application, given
         self._owners: dict[tuple[str, ...], str] = {}
         self.named: set[str] = set()
-        self.current = ""
+        self.current, self._has_role_policies = "", False
         self.decided_by_role: list[str] = []
         """The policies and settings that apply to only some roles."""
 
@@ -67,6 +67,7 @@ class DumpRoles:
         """Return the role that a policy gets, and whether it is kept. The importer's policies are dropped with it."""
         self.named.update(roles := set(roles))
         self.decided_by_role.append(policy)
+        self._has_role_policies = True
         is_kept = not roles.isdisjoint({*self.own, "public"})
         return f'"{self._application}"' if is_kept else IMPORTER, is_kept
 
@@ -93,6 +94,11 @@ class DumpRoles:
                 is_bound, owner = name in forcing, self._find_owner(name)
                 others = [view for view in tables[name]["views"] if (self._find_owner(view) != owner) != is_bound]
                 if others := others + (tables[name]["functions"] if is_bound else []):
+                    yield DumpObstacle("policy-bypassed", 0, f"{name}: {', '.join(others)}")
+            # Forced policies bind another role's view too, but they are that role's policies.
+            for name in sorted(tables.keys() - unforced) if self._has_role_policies else ():
+                others = [view for view in tables[name]["views"] if self._find_owner(view) not in self.own]
+                if others := others + ([] if self._find_owner(name) in self.own else tables[name]["functions"]):
                     yield DumpObstacle("policy-bypassed", 0, f"{name}: {', '.join(others)}")
             bound = (tables.keys() - unforced) | {*forcing}
             readers = [

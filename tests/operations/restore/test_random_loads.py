@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 import subprocess
 from collections.abc import Iterator
 
@@ -66,7 +67,7 @@ def restore_plainly(loader: DumpLoader, dump: bytes) -> bool:
     return not subprocess.run(argv, input=dump, capture_output=True, timeout=600, check=False).returncode
 
 
-@pytest.mark.parametrize("seed", list_seeds(8))
+@pytest.mark.parametrize("seed", sorted({*list_seeds(7), 184}))
 def test_the_application_sees_what_it_saw_in_the_source(loader: DumpLoader, seed: int) -> None:
     """It was the owner or a role with privileges. Only views of tables whose policies bound it may be refused."""
     schema, rng = generate_schema(seed), random.Random(seed)
@@ -85,7 +86,8 @@ def test_the_application_sees_what_it_saw_in_the_source(loader: DumpLoader, seed
     try:
         loader.load(dump, database, source_roles=[role] if "policy" in schema.features else [])
     except InputInvalid:
-        if has_secured_view and (not is_restorable or (role == "web" and "forced-policy" not in schema.features)):
+        has_one_rule = "forced-policy" in schema.features and not re.search(rb'TO "?web"? USING', dump)
+        if has_secured_view and (not is_restorable or (role == "web" and not has_one_rule)):
             return
         raise
 
