@@ -80,7 +80,7 @@ class Need(Strict):
     time_zone: TimeZone | None = None
     name: StorageName | None = None
     sql_files: Annotated[tuple[AbsolutePath, ...], Field(max_length=100)] = ()
-    sql_files_applied: Mapping[AbsolutePath, Annotated[bool, Field(strict=True)]] = Field(default_factory=dict)
+    sql_files_applied: Mapping[AbsolutePath, Annotated[bool, Field(strict=True)]] = {}
     generated_keys: Annotated[bool, Field(strict=True)] = True
     keyspace_events: KeyspaceEvents | None = None
     length: Annotated[int, Field(ge=8, le=1024, strict=True)] | None = None
