@@ -50,7 +50,7 @@ class SignerLine:
         return found[0].decode() if found else ""
 
     def find_error(self) -> Text | None:
-        """Return why nobody can approve by this line at any time, or None if the line is correct."""
+        """Return why this line can never allow an approval, or None if the line is correct."""
         if b"\0" in self.content:
             return Text("the file is UTF-16 or binary, not UTF-8", "该文件是 UTF-16 或二进制文件，而非 UTF-8")
         with write_temp_files(_sign_with_throwaway_key()[1], self.content) as (signed, allowed):

@@ -167,7 +167,7 @@ START_SURVIVOR = StepRule(
     predicted_s=5.0,
     timeout_s=120.0,
     reason=Text(
-        "a database that has booted waits, because it cannot tell whether another site took over meanwhile",
+        "a database that has booted waits, because another site may have taken over while it was off",
         "重新启动的数据库无法得知其他中心是否已在此期间接管，因此处于等待状态",
     ),
 )
