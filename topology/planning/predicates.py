@@ -205,7 +205,7 @@ def is_running(state: ClusterState, _context: PlanContext, target: str) -> Trist
 
 def will_elect_itself(state: ClusterState, context: PlanContext, target: str) -> Tristate:
     """Return whether the site was the last primary and its lease has expired, so that no handover can promote it."""
-    is_eligible = state.holder == NO_SITE and target in state.city and target not in state.outdated
+    is_eligible = state.holder == NO_SITE and bool(state.outdated) and target in {*state.city} - state.outdated
     return to_tristate(is_eligible and was_sync_standby(state, context, target) is Tristate.NO)
 
 
