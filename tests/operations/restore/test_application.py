@@ -69,9 +69,11 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
     monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
-    monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: None)
+    monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: "head")
     monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
-    monkeypatch.setattr(postgresql, "_checksum_both_sides", lambda *_: (survey(checksum="a"), survey(checksum="b")))
+    monkeypatch.setattr(
+        postgresql, "_ask_both_sides", lambda *_: [{"db": {"tables": survey(checksum=one)["db"]}} for one in "ab"]
+    )
     monkeypatch.setattr(postgresql, "copy_to_primary", lambda *_: made.steps.append("database") or [])
     return made
 

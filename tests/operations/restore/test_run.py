@@ -26,13 +26,15 @@ def test_overwrite_needs_another_person_each_time(tmp_path: Path, monkeypatch: p
         name="db", path=path, cloud=cloud, digest="0" * 64, home=home, note=print, kind="postgresql"
     )
     service.find_primary, service.build_tool_command = lambda: "primary", lambda *args: args
-    service.run_tool = lambda host, *_, **__: survey(checksum=host)
+    service.run_tool = lambda *_, **__: [["db", "public.t"]]
     service.inventory = SimpleNamespace(registry=clouds.hosts())
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: None)
+    monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: "head")
     monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
-    monkeypatch.setattr(postgresql, "_checksum_both_sides", lambda *_: (survey(checksum="a"), survey(checksum="b")))
+    monkeypatch.setattr(
+        postgresql, "_ask_both_sides", lambda *_: [{"db": {"tables": survey(checksum=one)["db"]}} for one in "ab"]
+    )
     monkeypatch.setattr(postgresql, "copy_to_primary", lambda *args: loaded.append(args) or [])
     request = run.RestoreRequest(AT, table="t", put_back=True)
     path.touch()

@@ -141,7 +141,7 @@ def test_deploy_is_refused_before_it_builds_or_prunes(
     cloud, changed = build_cloud(needs={}), []
 
     def build(*_: Any, gate: Any, **__: Any) -> Any:
-        gate(SimpleNamespace(cloud=cloud, home=home))
+        gate(SimpleNamespace(cloud=cloud, home=home, source=home.folder / "city.yaml"))
         changed.append("build")
         return Mock()
 

@@ -38,7 +38,7 @@ class Machines:
         monkeypatch.setattr("health.preflight.preflight.require_deployable", lambda _: None)
         self.topology = write_city(root / "main", {"health": 4})
         self.approvers = self.topology.with_suffix(".approvers")
-        self.approvers.write_text("li\nchen\n")
+        self.approvers.write_text("# li, chen\n")
         self.deploy()
 
     def set_backend(self):
@@ -96,24 +96,24 @@ def test_backend_set_after_the_deployment_gets_the_topology(machines, command, i
     report = machines.join()
 
     assert report.clouds[0].topology.read_text() == machines.topology.read_text()
-    assert machines.read_approvers_at_dr() == "li\nchen\n"
+    assert machines.read_approvers_at_dr() == "# li, chen\n"
     assert not list_missing(report)
 
 
 def test_plan_does_not_publish_an_undeployed_change(joined):
     """Only a deployment replaces the copy."""
-    joined.approvers.write_text("li\n")
+    joined.approvers.write_text("# li\n")
     joined.plan()
 
-    assert joined.read_approvers_at_dr() == "li\nchen\n"
+    assert joined.read_approvers_at_dr() == "# li, chen\n"
 
 
 def test_removed_approver_is_withdrawn_on_a_machine_that_joined_earlier(joined):
     """That holds without another join, which then updates the outdated files."""
     local = joined.root / "dr" / "smalltown.approvers"
-    joined.approvers.write_text("li\n")
+    joined.approvers.write_text("# li\n")
     joined.deploy()
-    assert (joined.read_approvers_at_dr(), local.read_text()) == ("li\n", "li\nchen\n")
+    assert (joined.read_approvers_at_dr(), local.read_text()) == ("# li\n", "# li, chen\n")
 
     joined.approvers.unlink()
     assert "approvers" in joined.deploy()
@@ -125,19 +125,19 @@ def test_removed_approver_is_withdrawn_on_a_machine_that_joined_earlier(joined):
 
 def test_new_list_at_the_dr_site_is_usable_without_a_deployment(joined):
     """An expired list must be replaceable during a disaster."""
-    (joined.root / "dr" / "smalltown.approvers").write_text("renewed\n")
+    (joined.root / "dr" / "smalltown.approvers").write_text("# renewed\n")
 
-    assert joined.read_approvers_at_dr() == "renewed\n"
+    assert joined.read_approvers_at_dr() == "# renewed\n"
 
 
 def test_deploying_an_earlier_list_restores_it_with_a_warning(joined):
     """The operator may have an old checkout."""
-    joined.approvers.write_text("li\n")
+    joined.approvers.write_text("# li\n")
     assert not joined.deploy()
-    joined.approvers.write_text("li\nchen\n")
+    joined.approvers.write_text("# li, chen\n")
 
     assert "approvers" in joined.deploy()
-    assert joined.read_approvers_at_dr() == "li\nchen\n"
+    assert joined.read_approvers_at_dr() == "# li, chen\n"
 
 
 def test_change_to_hosts_alone_arrives_only_once_it_is_confirmed(joined, monkeypatch):
@@ -186,13 +186,13 @@ def test_join_says_that_the_backend_has_no_topology(machines):
 def test_deployment_without_the_dr_replica_says_that_its_copy_is_stale(joined):
     """The warning ends once the replica has caught up."""
     (joined.root / "away").rename(joined.root / "gone")
-    joined.approvers.write_text("li\n")
+    joined.approvers.write_text("# li\n")
     stale = [line for line in joined.deploy().splitlines() if "stale" in line]
     (joined.root / "gone").rename(joined.root / "away")
 
     assert [str(joined.root / "away") in line for line in stale] == [True]
     assert "stale" not in joined.deploy()
-    assert joined.read_approvers_at_dr() == "li\n"
+    assert joined.read_approvers_at_dr() == "# li\n"
 
 
 def test_deployment_that_bypasses_the_backend_says_that_its_copy_is_stale(joined, monkeypatch):
