@@ -203,12 +203,6 @@ def is_running(state: ClusterState, _context: PlanContext, target: str) -> Trist
     return to_tristate(None if role is NodeRole.UNKNOWN else role is not NodeRole.STOPPED)
 
 
-def will_elect_itself(state: ClusterState, context: PlanContext, target: str) -> Tristate:
-    """Return whether the site was the last primary and its lease has expired, so that no handover can promote it."""
-    is_eligible = state.holder == NO_SITE and bool(state.outdated) and target in {*state.city} - state.outdated
-    return to_tristate(is_eligible and was_sync_standby(state, context, target) is Tristate.NO)
-
-
 def city_is_stopped(state: ClusterState, context: PlanContext, _target: str) -> Tristate:
     return tristate_all(is_stopped(state, context, site) for site in state.city)
 

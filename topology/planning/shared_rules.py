@@ -51,8 +51,6 @@ def expect_chosen_primary(state: ClusterState, context: PlanContext, target: str
 
 
 def expect_started(state: ClusterState, context: PlanContext, target: str) -> ClusterState:
-    if predicates.will_elect_itself(state, context, target) is Tristate.YES:
-        return expect_new_primary(state, context, target)
     if target == state.dr and state.following(ClusterSide.DR) is Tristate.NO:
         return expect_chosen_primary(state, context, target)
     return state.with_nodes({target: NodeRole.STANDBY})
@@ -160,7 +158,7 @@ START_SURVIVOR = StepRule(
     action=StepAction.START,
     targets=target_new_primary,
     guard=predicates.all_of(predicates.lost_are_off, predicates.lost_are_fenced),
-    done=predicates.all_of(predicates.is_running, predicates.negate(predicates.will_elect_itself)),
+    done=predicates.is_running,
     expect=expect_started,
     undo=UndoPolicy.PERSON,
     consent=RequiredApproval.SECOND_PERSON,

@@ -32,7 +32,7 @@ class SimulatedCloud(ThreeSiteState):
         has_quorum = self.quorum(observer) and (number == NEW or len(self.stores[number].members) > 1)
         store = self.stores[number]
         forced = self._forced()
-        recorded = store.copies if has_quorum else store.copies | {store.last}
+        recorded = store.copies if has_quorum and store.lease != NO_SITE else store.copies | {store.last}
         is_vacant = has_quorum and store.lease == NO_SITE and not self.city_follows
         return ClusterState(
             sites={site: self._site(site, reachable) for site in SITES},
