@@ -22,7 +22,7 @@ argument_specs:
       patroni_shared_etcd: {type: bool, description: "Whether a takeover of another database can force this cluster's etcd"}
       patroni_clients: {type: list, elements: str, required: true, description: Networks that clients come from}
       patroni_packages: {type: list, elements: str, default: [], description: The packages of the databases' extensions and collations}
-      patroni_databases: {type: list, elements: dict, required: true, description: "Databases: name, owner, and for applications limits, pool_size, collation and time_zone"}
+      patroni_databases: {type: list, elements: dict, required: true, description: "Name, owner, and optional limits, pool_size, collation, time_zone"}
       patroni_memory_mb: {type: int, required: true, description: Memory of the flavor}
       patroni_disk_mb: {type: int, required: true, description: Declared size of the disk that holds the data}
       patroni_vcpus: {type: int, required: true, description: Processors of the flavor}
