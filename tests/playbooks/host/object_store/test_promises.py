@@ -138,7 +138,8 @@ def test_setting_a_date_does_not_hide_another_hosts_write(cluster: Cluster) -> N
     name = cluster.add_account(is_folder=True)
     with cluster.mount(name, 0) as here, cluster.mount(name, 1) as there:
         (here / "log").write_text("1\n")
-        late = os.open(here / "log", os.O_WRONLY | os.O_APPEND)
+        late = os.open(here / "log", os.O_RDWR | os.O_APPEND)
+        os.read(late, 2)  # otherwise the write itself fails, because it cannot download the old content
         (there / "log").write_text("2\n")
         os.utime(late, (0, 0))
         os.write(late, b"late\n")
