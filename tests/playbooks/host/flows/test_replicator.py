@@ -50,7 +50,9 @@ def test_stream_carries_every_kind_of_change(server, monkeypatch):
         ):
             source.run(statement)
         replicator.apply_changes()
-    assert f'decoding for slot "{replicator.slot.name}"' not in (server.root / f"{server.port}.log").read_text()
+    assert f'decoding for slot "{replicator.slot.name}"' not in (server.root / f"{server.port}.log").read_text(
+        errors="replace"
+    )
     for table in ("people", "cases", '"odd %s"'):
         assert target.read(table) == source.read(table) != []
 
