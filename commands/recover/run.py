@@ -358,6 +358,8 @@ class RecoverCommand:
         assessment, options = diagnosis.assessment, self._options
         chosen = (*(("--to", options.to) if options.to else ()), *(("--alone",) if options.alone else ()))
         if not (assessment.planned and assessment.planned.needs_second_person):
+            if assessment.planned:  # A failback may be approved in advance, in case it has to rebuild a server.
+                save_plan_file(get_plans_folder(self._inspector), assessment.planned.content, is_confirmed=False)
             has_work = assessment.planned or any(finding.repair for finding in diagnosis.findings)
             return [TO_RUN, format_command("govcloud", "recover", self._path, *chosen)] if has_work else []
         folder, sites = get_plans_folder(self._inspector), diagnosis.list_unconfirmed_sites()

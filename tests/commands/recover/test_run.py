@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import pytest
 
-from commands.plan_text import read_stated_loss
+from commands.plan_text import describe_plan, read_stated_loss
 from commands.recover import run as recover
 from commands.recover.run import RecoverOptions
 from dr_drills.drills import handover, recovery
@@ -249,6 +249,16 @@ def test_document_contains_the_plan_to_approve(cloud: Cloud) -> None:
     assert (document["way_out"]["plan"], document["way_out"]["to"]) == ("takeover", "b")
     assert document["way_out"]["second_person"] is True
     assert len(document["way_out"]["plan_sha256"]) == 64
+
+
+def test_failback_can_be_shown_to_an_approver_in_advance(cloud: Cloud) -> None:
+    """It needs an approval only if it finds a server that it must rebuild."""
+    inspector = cloud("dr-leads")
+    way_out = json.loads(inspector.recover(as_json=True, plan_only=True)[1])["way_out"]
+
+    (file,) = inspector.opened.state_directory.folder.glob("**/*.plan")
+    assert (way_out["plan"], way_out["second_person"]) == ("failback", False)
+    assert describe_plan(read_plan_file(file).content)
 
 
 def test_recover_without_terminal_requires_yes(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
