@@ -110,7 +110,7 @@ def test_boot_check_and_restore_have_the_access_they_need(site, monkeypatch):
     cluster = patroni_boot.ClusterAddresses(SCOPE, [], [LOOPBACK, "lost"], [])
 
     assert patroni_boot.is_standby_cluster(cluster, LOOPBACK)
-    assert patroni_boot.is_etcd_forced(cluster, LOOPBACK)
+    assert patroni_boot.query_member(LOOPBACK, "cluster/member/list", {})["members"]
     for system in ("7", ""):
         patroni_restore.reset_store(system, LOOPBACK)
     assert "kvs" not in site.call(PRIMARY, "kv/range", config)[1]
