@@ -14,9 +14,9 @@ from functools import partial
 from threading import Event, Thread
 
 from dr_drills.drills.publish import EXPORTER_FOLDER
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
+from playbooks.controller.connections import HostConnections
 
 MARK_FILE = f"{EXPORTER_FOLDER}/drill-mark.prom"
 LIFETIME_S, RENEW_INTERVAL_S = 30, 5.0
@@ -31,7 +31,7 @@ govcloud_drill_mark_expiry_timestamp_seconds "$2" $((now + $4)) >"$1.$$" && chmo
 class DrillMark:
     """An expiring metric on the monitoring servers that makes Prometheus label new alerts with a drill's name."""
 
-    def __init__(self, hosts: SshCommandRunner | None, monitors: Iterable[str], run: str) -> None:
+    def __init__(self, hosts: HostConnections | None, monitors: Iterable[str], run: str) -> None:
         self._hosts, self._monitors, self._run = hosts, tuple(monitors), run
         self._began_s = time.monotonic()
         self._is_ended = Event()
@@ -70,7 +70,7 @@ class DrillMark:
 
 @contextmanager
 def mark_drill(
-    hosts: SshCommandRunner | None, monitors: Iterable[str], run: str, note: Callable[[Text], None]
+    hosts: HostConnections | None, monitors: Iterable[str], run: str, note: Callable[[Text], None]
 ) -> Iterator[DrillMark]:
     """Label the alerts that begin during the block with `drill=<run>`. An unreachable server causes only a warning.
 

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from dr_drills.drills.cloud import CloudConnection
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from dr_drills.workloads.applications import ApplicationWorkload
 from dr_drills.workloads.database_targets import list_database_targets
 from dr_drills.workloads.receipt_log import RECEIPTS_FILE, ReceiptLog
@@ -22,6 +21,7 @@ from health.probes.http_client import RequestTimeouts
 from health.probes.transaction import TransactionProbe
 from inventories.applications import DeployedApplication
 from inventories.components import Component
+from playbooks.controller.connections import HostConnections
 from topology.derived.applications import find_application
 from topology.derived.protection import Protection, list_protection
 
@@ -153,7 +153,7 @@ def _explain_skip(application: DeployedApplication | None, other_clusters: Colle
     return None
 
 
-def _run_on_host(hosts: SshCommandRunner, host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
+def _run_on_host(hosts: HostConnections, host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
     try:
         return hosts.run(host, argv, seconds, stdin)
     except NoAnswer:

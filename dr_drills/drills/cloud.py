@@ -16,7 +16,6 @@ from dr_drills.failover.hosts.fallback_power import FallbackPowerControl
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from dr_drills.failover.hosts.interfaces import PowerControl
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
 from dr_drills.workloads.applications import ApplicationWorkload
@@ -35,6 +34,7 @@ from inventories.fleet import Fleet, Host
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.operator_credentials import issue_operator_credentials
+from playbooks.controller.connections import HostConnections, connect_hosts
 from topology.addressing.ledger import load_address_plan
 from topology.derived.service_kind import get_kind_spec
 from topology.load import cloud_of, read
@@ -59,7 +59,7 @@ class CloudConnection:
     fleet: Fleet
     variables: Mapping[str, Mapping[str, Any]]
     networks: SiteNetworks
-    hosts: SshCommandRunner | None
+    hosts: HostConnections | None
     fencer: HostFirewallFencer | None
     power: FallbackPowerControl
     credentials: ProbeCredentials
@@ -116,7 +116,7 @@ def connect_to_cloud(path: Path, find_lab: FindLab, note: Callable[[Text], None]
     )
     use_inventory_routes(inventory)
     variables, networks = inventory.inventory.variables, site_networks(inventory.registry)
-    fleet, hosts = Fleet.from_variables(variables), build_ssh_hosts(inventory)
+    fleet, hosts = Fleet.from_variables(variables), connect_hosts(inventory)
     fences = HostFirewallFencer(fleet, hosts, networks, note)
     reachable = hosts.open(fences.hosts)
     if fences.hosts and not reachable:
@@ -165,13 +165,6 @@ def build_database_driver(
         for kind in dict.fromkeys(kinds.values())
     }
     return ServiceDrivers(drivers, kinds)
-
-
-def build_ssh_hosts(inventory: LoadedInventory) -> SshCommandRunner:
-    """Return an SSH command runner for the hosts of an inventory."""
-    return SshCommandRunner(
-        {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.registry.hosts}
-    )
 
 
 def build_power_control(inventory: LoadedInventory) -> FallbackPowerControl:

@@ -16,7 +16,7 @@ from threading import main_thread
 from dr_drills.drills.active_run import ActiveRun
 from dr_drills.drills.application_scope import build_scope_facts
 from dr_drills.drills.attestation import verify_attestations
-from dr_drills.drills.cloud import CloudConnection, build_fleet, build_ssh_hosts, connect_to_cloud
+from dr_drills.drills.cloud import CloudConnection, build_fleet, connect_to_cloud
 from dr_drills.drills.environment import EventCallback, NoteCallback
 from dr_drills.drills.fault_environment import FaultEnvironment
 from dr_drills.drills.gates import require_executable_plan, require_injectable_faults
@@ -59,6 +59,7 @@ from govcloud.locks import hold_cloud_lock
 from inventories.fences import site_networks
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts
+from playbooks.controller.connections import connect_hosts
 from stacks.rollout.recovery_lock import RECOVER_COMMAND
 from stacks.store.sharing import hold_shared_state_for_recovery
 from topology.addressing.ledger import load_address_plan
@@ -227,7 +228,7 @@ def _build_out_of_band(
         build_fleet(hosts),
         site_networks(hosts),
         lab,
-        lambda: LabCommandRunner(lab.injector) if lab else build_ssh_hosts(inventory()),
+        lambda: LabCommandRunner(lab.injector) if lab else connect_hosts(inventory()),
         note,
     )
 

@@ -7,10 +7,10 @@ from functools import partial
 
 from dr_drills.drills.scheduled_runs import ScheduledRun, render_scheduled_metrics
 from dr_drills.evidence.report.metrics import render_report_metrics
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.home import StateDirectory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
+from playbooks.controller.connections import HostConnections
 
 EXPORTER_FOLDER = "/var/lib/prometheus/node-exporter"
 FILE = f"{EXPORTER_FOLDER}/drills.prom"
@@ -21,7 +21,7 @@ FILE_KIND_BY_OUTCOME = {"running": "running", "refused": "refused", "passed": "e
 
 
 def publish_metrics(
-    home: StateDirectory, hosts: SshCommandRunner, monitors: Iterable[str], note: Callable[[Text], None]
+    home: StateDirectory, hosts: HostConnections, monitors: Iterable[str], note: Callable[[Text], None]
 ) -> None:
     """Write the drill metrics to each monitoring server. An unreachable server causes only a warning."""
     if names := list(monitors):
@@ -29,7 +29,7 @@ def publish_metrics(
 
 
 def publish_scheduled_run(
-    run: ScheduledRun, hosts: SshCommandRunner, monitors: Iterable[str], note: Callable[[Text], None]
+    run: ScheduledRun, hosts: HostConnections, monitors: Iterable[str], note: Callable[[Text], None]
 ) -> None:
     """Write the state of a scheduled run on each monitoring server. Controllers do not overwrite each other's files."""
     stem = f"{EXPORTER_FOLDER}/drill-run.{run.drill}.{run.controller}"
@@ -39,7 +39,7 @@ def publish_scheduled_run(
 
 
 def _run_on_monitors(
-    hosts: SshCommandRunner, monitors: Iterable[str], argv: Sequence[str], note: Callable[[Text], None]
+    hosts: HostConnections, monitors: Iterable[str], argv: Sequence[str], note: Callable[[Text], None]
 ) -> None:
     calls = {host: partial(hosts.run, host, argv, SSH_TIMEOUT_S) for host in monitors}
     for host, result in call_parallel(calls, SSH_TIMEOUT_S + 1).items():

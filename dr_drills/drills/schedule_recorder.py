@@ -10,7 +10,6 @@ from contextlib import closing, contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.drills.publish import publish_scheduled_run
 from dr_drills.drills.scheduled_runs import ScheduledOutcome, ScheduledRun, save_scheduled_run
 from dr_drills.drills.window import find_next_scheduled_time
@@ -18,6 +17,7 @@ from govcloud.errors import GovcloudError, convert_os_error
 from govcloud.home import get_state_directory
 from govcloud.text import NOTHING, Text
 from inventories.loading import open_inventory
+from playbooks.controller.connections import connect_hosts
 from topology.model import Cloud
 
 
@@ -57,7 +57,7 @@ class ScheduleRecorder:
         with self._warn_on_failure():
             inventory = open_inventory(self._path, os.environ, self._note)
             monitors = [host.name for host in inventory.registry.of_kind("monitoring")]
-            with closing(build_ssh_hosts(inventory)) as hosts:
+            with closing(connect_hosts(inventory)) as hosts:
                 for run in self._runs:
                     publish_scheduled_run(run, hosts, monitors, self._note)
 

@@ -11,9 +11,9 @@ from shlex import quote
 from threading import Lock
 from typing import Any, Protocol
 
-from dr_drills.failover.hosts.ssh import RECONNECT_DELAY_S, SshConnection
 from inventories.ansible import SshTarget
 from inventories.connections import is_forwarded, resolve_endpoint
+from playbooks.controller.connections import RECONNECT_DELAY_S, SshConnection
 from playbooks.controller.readiness import ssh_command
 
 KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3")

@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 
-from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts
+from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.recovery import list_fenced_sites, observe_stable_states
 from dr_drills.failover.actions.servers import STOP_DROP_IN
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
@@ -29,6 +29,7 @@ from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from inventories.loading import open_inventory_for_hosts
 from inventories.units import list_units
+from playbooks.controller.connections import connect_hosts
 from stacks.budget import cloud_budget, site_timeouts
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.sites import check_site_logins
@@ -54,7 +55,7 @@ class CloudInspector:
         inventory = open_inventory_for_hosts(
             build_host_registry(cloud, load_address_plan(cloud, opened.path)), opened.path, os.environ, note
         )
-        self.hosts = opened.hosts or build_ssh_hosts(inventory)
+        self.hosts = opened.hosts or connect_hosts(inventory)
         self._ids = inventory.deployed.servers
         entries = {server.name: cloud.sites[server.site].openstack for server in opened.fleet.hosts}
         self.nova = NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in self._ids.items()})

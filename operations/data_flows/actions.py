@@ -10,7 +10,6 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.hosts.flow_actions import run_flow_action
 from govcloud.errors import AnswerNo, OutsideFailed
 from govcloud.text import Text
@@ -20,6 +19,7 @@ from operations.restore.approval import require_second_person
 from operations.restore.plan_file import record_plan
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
 from operations.restore.service import NoteCallback, RestoreService
+from playbooks.controller.connections import connect_hosts
 from topology.load import read
 
 
@@ -38,7 +38,7 @@ def open_flow_hosts(path: Path, name: str, note: NoteCallback) -> Iterator[Resto
     """
     inventory = open_inventory(path, os.environ, note)
     use_inventory_routes(inventory)
-    with closing(build_ssh_hosts(inventory)) as ssh:
+    with closing(connect_hosts(inventory)) as ssh:
         yield RestoreService(name, path, inventory.cloud, read(path).digest, inventory.home, inventory, ssh, {}, note)
 
 

@@ -10,7 +10,6 @@ from pathlib import Path
 from threading import Event
 from typing import TypeVar
 
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.parallel import BackgroundCalls
 from inventories.ansible import SshTarget, list_login_settings
 from inventories.connections import HostRoute, add_routes
@@ -22,6 +21,7 @@ from inventories.runtime import write_private
 from inventories.ssh_config import GENERATED_HEADER, list_unattended_settings
 from operations.isolated_failover.network_spec import find_access_service
 from operations.isolated_failover.plan import ACCESS_SERVER, IsolatedFailoverPlan
+from playbooks.controller.connections import HostConnections
 from playbooks.controller.readiness import check_readiness, ssh_command
 from stacks.isolated_network.build import BuiltNetwork
 
@@ -35,7 +35,7 @@ class IsolatedHosts:
     """SSH access to the servers of a test failover. `folder` is an in-memory directory that holds the SSH key."""
 
     targets: Mapping[str, tuple[str, SshTarget]]
-    runner: SshCommandRunner
+    runner: HostConnections
     folder: Path
 
     def build_command(self, host: str, *argv: str) -> list[str]:
@@ -101,7 +101,7 @@ def open_isolated_hosts(
     try:
         call_concurrently({"logins": await_logins})
         add_routes({copy.address: HostRoute(copy.address, jump) for copy in plan.copies}, folder)
-        with closing(SshCommandRunner(targets)) as runner:
+        with closing(HostConnections(targets)) as runner:
             yield IsolatedHosts(targets, runner, folder)
     finally:
         run_ssh(jump.control_command("exit"))

@@ -8,13 +8,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import AnswerNo, OutcomeUnknown
 from govcloud.polling import wait_until
 from govcloud.text import Text
 from inventories.hosts import HostRegistry
 from operations.isolated_failover.hosts import call_concurrently
 from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS, IsolatedFailoverPlan
+from playbooks.controller.connections import HostConnections
 from stacks.isolated_network.build import DEADLINE_UNIT
 from stacks.isolated_network.spec import SSH_PORT
 from topology.derived.service_kind import get_kind_spec
@@ -44,7 +44,7 @@ def list_outside_targets(registry: HostRegistry, plan: IsolatedFailoverPlan) -> 
 
 
 def verify_isolation(
-    plan: IsolatedFailoverPlan, outside: Sequence[Target], test: SshCommandRunner, production: SshCommandRunner
+    plan: IsolatedFailoverPlan, outside: Sequence[Target], test: HostConnections, production: HostConnections
 ) -> None:
     """Verify that no test server can reach production, and that each has a timer to power off at the deadline.
 
@@ -53,7 +53,7 @@ def verify_isolation(
     fails.
     """
 
-    def probe(runner: SshCommandRunner, host: str, inside: Sequence[Target], gateway: str = "") -> Any:
+    def probe(runner: HostConnections, host: str, inside: Sequence[Target], gateway: str = "") -> Any:
         request = json.dumps({"inside": inside, "outside": outside, "gateway": gateway})
         argv = ("python3", "-I", "-c", PROBE_SCRIPT.read_text(encoding="utf-8"))
         return json.loads(runner.run(host, argv, PROBE_TIMEOUT_S, request))
@@ -83,7 +83,7 @@ def verify_isolation(
     call_concurrently({host: partial(_require_deadline_timer, test, host) for host in readings})
 
 
-def _require_deadline_timer(test: SshCommandRunner, host: str) -> None:
+def _require_deadline_timer(test: HostConnections, host: str) -> None:
     argv = ("systemctl", "show", "--value", "--property=ActiveState", f"{DEADLINE_UNIT}.timer")
     if not wait_until(lambda: test.run(host, argv, PROBE_TIMEOUT_S).strip() == "active", TIMER_TIMEOUT_S, 1.0):
         raise AnswerNo(

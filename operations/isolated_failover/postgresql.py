@@ -11,7 +11,6 @@ from typing import Any
 from psycopg import sql
 
 from dr_drills.evidence.isolated_failovers import CopiedData
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.backup import list_wal_archives
 from inventories.settings.disk import DataDirectory
@@ -28,6 +27,7 @@ from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.scratch import open_scratch_copy
 from operations.restore.service import RestoreService
+from playbooks.controller.connections import HostConnections
 from playbooks.host.database.patroni_collations import build_locale
 from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
 from topology.derived.database_packages import list_database_packages
@@ -83,7 +83,7 @@ class DatabaseSource:
         return round(max(0.0, (self.restored_at or described["now"]) - max(known)), 1) if known else None
 
 
-def run_sql(runner: SshCommandRunner, host: str, socket: str, database: str, script: str) -> str:
+def run_sql(runner: HostConnections, host: str, socket: str, database: str, script: str) -> str:
     """Run an SQL script on a host as the superuser. The script is sent on stdin, because it may contain a password."""
     argv = (*AS_POSTGRES, "psql", "-qAtX", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=terse", "-h", socket, database)
     return runner.run(host, argv, QUERY_TIMEOUT_S, f"SET search_path = pg_catalog;\n{script}")

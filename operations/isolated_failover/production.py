@@ -6,12 +6,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from inventories.loading import LoadedInventory
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.restore.service import RestoreService
+from playbooks.controller.connections import HostConnections
 from topology.model import Cloud
 
 
@@ -22,7 +22,7 @@ class ProductionCloud:
     path: Path
     digest: str
     inventory: LoadedInventory
-    hosts: SshCommandRunner
+    hosts: HostConnections
     plan: IsolatedFailoverPlan
     note: Callable[[Text], None]
 

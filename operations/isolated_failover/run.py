@@ -14,7 +14,7 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
-from dr_drills.drills.cloud import CloudConnection, build_ssh_hosts, connect_to_cloud
+from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
 from dr_drills.drills.guards.policy import require_test_failover_permitted
 from dr_drills.drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
 from dr_drills.drills.lab_access import FindLab
@@ -49,6 +49,7 @@ from operations.isolated_failover.planner import plan_isolated_failover
 from operations.isolated_failover.production import ProductionCloud
 from operations.isolated_failover.record import IsolatedRunRecord, list_untested, upload_test_records
 from operations.isolated_failover.removal import LeftoverRemover, build_busy_error, connect_to_site
+from playbooks.controller.connections import connect_hosts
 from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
 from stacks.isolated_network.build import write_lease
 from stacks.isolated_network.quota import require_quota
@@ -110,7 +111,7 @@ def run_isolated_failover(
     """
     connection = connect_to_cloud(path, find_lab, note)
     inventory, is_production = connection.inventory, connection.lab is None
-    with closing(connection.hosts or build_ssh_hosts(inventory)) as hosts:
+    with closing(connection.hosts or connect_hosts(inventory)) as hosts:
         plan = plan_isolated_failover(inventory.registry, request.applications, request.source)
         names = [application.name for application in plan.applications]
         require_test_failover_permitted(connection, names, production=is_production)

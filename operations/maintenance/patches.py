@@ -10,7 +10,6 @@ from functools import partial
 from threading import Event
 from typing import Any
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.hosts.interfaces import CommandRunner
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import NoAnswer, call_parallel
@@ -25,6 +24,7 @@ from operations.maintenance.restart_order import (
     find_only_unhealthy_server,
 )
 from operations.maintenance.rollout import HostRollout, raise_if_stopped, roll_out_change
+from playbooks.controller.connections import connect_hosts
 from playbooks.controller.find_bundle import record_installed_packages
 from stacks.rollout.locking import lock_cloud
 
@@ -52,7 +52,7 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
     hosts = sorted((h for h in view.hosts_to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
     if not hosts:
         return None
-    with closing(build_ssh_hosts(cloud.inventory)) as ssh:
+    with closing(connect_hosts(cloud.inventory)) as ssh:
         pending = call_parallel(
             {host: partial(ssh.run, host, (PATCH_TOOL, "pending"), COMMAND_TIMEOUT_S) for host in hosts},
             COMMAND_TIMEOUT_S,

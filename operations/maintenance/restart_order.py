@@ -8,7 +8,6 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from threading import Event
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.observe.progress import ProgressWatch, watch_servers
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
@@ -22,6 +21,7 @@ from inventories.components import Component
 from inventories.fleet import Fleet
 from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.switchover import switch_over_from
+from playbooks.controller.connections import connect_hosts
 
 POLL_INTERVAL_S = 1.0
 HEALTHY_TIMEOUT_S = 120.0
@@ -165,7 +165,7 @@ class RestartCoordinator:
         if not servers or self.cloud.credentials is None:
             yield ProgressWatch()
             return
-        with closing(build_ssh_hosts(self.cloud.inventory)) as hosts:
+        with closing(connect_hosts(self.cloud.inventory)) as hosts:
             yield watch_servers(self.cloud.credentials, hosts, servers, servers, self.cloud.note)
 
     def _wait_for_switchover(self, service: str, primary: str, stop: Event, progress: ProgressWatch) -> None:

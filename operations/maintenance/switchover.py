@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import Any
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.actions.patroni import send_patroni_request
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.failover.drivers import DatabaseDriver
@@ -22,6 +21,7 @@ from health.probes.patroni import PORT
 from inventories.components import Component
 from inventories.fleet import Host
 from operations.maintenance.deployed_cloud import HEALTH_TIMEOUT_S, DeployedCloud
+from playbooks.controller.connections import connect_hosts
 from topology.planning.cluster_state import Tristate
 from topology.planning.plan import build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, StepAction
@@ -50,7 +50,7 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
         if other_site is None:
             return False
         observer = ClusterObserver(cloud.fleet, cloud.credentials, seconds=HEALTH_TIMEOUT_S)
-        with closing(build_ssh_hosts(cloud.inventory)) as hosts:
+        with closing(connect_hosts(cloud.inventory)) as hosts:
             build = DRIVER_CLASSES[host.kind]
             driver = build(cloud.fleet, cloud.credentials, observer, hosts=hosts, show_progress=cloud.note)
             _switch_over_to_site(driver, host.service, other_site)

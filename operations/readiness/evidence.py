@@ -12,7 +12,6 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import NamedTuple
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.parallel import Unknown, call_parallel
@@ -24,6 +23,7 @@ from health.verdicts import Verdict
 from inventories.components import DATABASE_COMPONENTS
 from inventories.fleet import Fleet
 from inventories.loading import open_inventory
+from playbooks.controller.connections import connect_hosts
 from stacks.rollout.workspace import Workspace, open_workspace
 from stacks.store.sharing import try_pull_state
 from topology.model import SiteRole
@@ -109,7 +109,7 @@ def _probe_hosts(workspace: Workspace, note: Callable[[Text], None]) -> HostEvid
     nova = NovaPower({host: NovaServerRef(entry, servers[host]) for host, entry in at_dr.items() if host in servers})
     databases = [host.name for host in fleet.running(*DATABASE_COMPONENTS) if host.name in at_dr]
     readings = target.probe()
-    with closing(build_ssh_hosts(inventory)) as ssh:
+    with closing(connect_hosts(inventory)) as ssh:
         logins = {host: partial(ssh.run, host, ("true",), ACCESS_TIMEOUT_S) for host in at_dr}
         return HostEvidence(
             fleet,

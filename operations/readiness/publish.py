@@ -9,7 +9,6 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 
-from dr_drills.drills.cloud import build_ssh_hosts
 from dr_drills.drills.publish import ATOMIC_WRITE_SCRIPT, EXPORTER_FOLDER
 from govcloud.errors import GovcloudError
 from govcloud.parallel import Unknown, call_parallel
@@ -18,6 +17,7 @@ from health.verdicts import Verdict
 from inventories.loading import open_inventory
 from operations.readiness.checks import ReadinessReport
 from operations.readiness.evidence import ACCESS_TIMEOUT_S, RecoveryEvidence
+from playbooks.controller.connections import connect_hosts
 
 PASSED_METRIC, TIME_METRIC = "govcloud_readiness_passed", "govcloud_readiness_timestamp_seconds"
 
@@ -44,7 +44,7 @@ def publish_readiness(evidence: RecoveryEvidence, report: ReadinessReport, note:
     except GovcloudError as error:
         note(Text(f"cannot publish the result: {error.what.en}", f"无法发布检查结果：{error.what.zh}"))
         return
-    with closing(build_ssh_hosts(inventory)) as ssh:
+    with closing(connect_hosts(inventory)) as ssh:
         monitors = (host.name for host in inventory.registry.of_kind("monitoring"))
         calls = {host: partial(ssh.run, host, argv, ACCESS_TIMEOUT_S) for host in monitors}
         for host, result in call_parallel(calls, ACCESS_TIMEOUT_S + 1).items():

@@ -13,8 +13,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import build_ssh_hosts
-from dr_drills.failover.hosts.ssh import SshCommandRunner
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed, WrongUsage
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.parallel import Unknown, call_parallel
@@ -25,6 +23,7 @@ from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import LoadedInventory, open_inventory_for_hosts, use_inventory_routes
 from inventories.settings.backup import list_wal_archives
 from operations.restore.plan import BaseBackup
+from playbooks.controller.connections import HostConnections, connect_hosts
 from playbooks.controller.readiness import ssh_command
 from topology.addressing.ledger import load_address_plan
 from topology.derived.applications import find_application
@@ -56,7 +55,7 @@ class RestoreService:
     digest: str
     home: StateDirectory
     inventory: LoadedInventory
-    hosts: SshCommandRunner
+    hosts: HostConnections
     stanzas: dict[str, list[str]]
     note: NoteCallback
     repository: str = ""
@@ -163,7 +162,7 @@ def _connect(path: Path, digest: str, hosts: HostRegistry, note: NoteCallback) -
         get_state_directory(hosts.cloud.name, os.environ),
     )
     use_inventory_routes(inventory)
-    with closing(build_ssh_hosts(inventory)) as ssh:
+    with closing(connect_hosts(inventory)) as ssh:
         yield RestoreService("", path, hosts.cloud, digest, home, inventory, ssh, {}, note)
 
 

@@ -8,7 +8,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from threading import Event
 
-from dr_drills.failover.hosts.ssh import SshConnection, build_ssh_command
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
 from inventories.ansible import SshTarget
@@ -20,6 +19,7 @@ from operations.isolated_failover.isolation import PROBE_SCRIPT
 from operations.isolated_failover.on_hosts.try_connections import CONNECT_TIMEOUT_S, PARALLEL_CONNECTIONS
 from operations.tenant_isolation.paths import NetworkPath
 from operations.tenant_isolation.servers import TenantServer
+from playbooks.controller.connections import SshConnection, build_ssh_command
 
 PARALLEL_LOGINS = 16
 LOGIN_TIMEOUT_S = 20.0

@@ -15,7 +15,6 @@ from threading import Event
 
 import pytest
 
-from dr_drills.failover.hosts.ssh import SshConnection, build_ssh_command
 from govcloud.errors import InputInvalid, OutsideFailed
 from inventories import jumps
 from inventories.ansible import SshTarget, render_static_inventory
@@ -30,6 +29,7 @@ from inventories.jumps import (
 )
 from inventories.process_dirs import own_process_dir
 from inventories.ssh_config import read_ssh_settings, require_valid_ssh_config
+from playbooks.controller.connections import SshConnection, build_ssh_command
 from playbooks.controller.readiness import check_readiness, ssh_command
 from tests import bastions
 from tests.bastions import SECOND, SECOND_PORT, SERVER, Bastions

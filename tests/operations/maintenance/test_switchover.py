@@ -60,7 +60,7 @@ def patroni(monkeypatch):
     monkeypatch.setattr(step, "GUARD_WAIT_S", 0.0)
     for name, value in {
         "PLAN_TIMEOUT_S": 0.0,
-        "build_ssh_hosts": Mock(),
+        "connect_hosts": Mock(),
         "ClusterObserver": None,
         "send_patroni_request": mocks.request,
         "_read_members": lambda *_: mocks.members,

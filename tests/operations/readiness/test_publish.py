@@ -22,7 +22,7 @@ def test_result_reaches_the_servers_that_answer(ready, tmp_path, monkeypatch):
 
     registry = SimpleNamespace(of_kind=lambda _: [SimpleNamespace(name=name) for name in ("away", "near")])
     monkeypatch.setattr(publish, "open_inventory", lambda *_: SimpleNamespace(registry=registry))
-    monkeypatch.setattr(publish, "build_ssh_hosts", lambda _: SimpleNamespace(run=run, close=lambda: None))
+    monkeypatch.setattr(publish, "connect_hosts", lambda _: SimpleNamespace(run=run, close=lambda: None))
     monkeypatch.setattr(publish, "EXPORTER_FOLDER", str(tmp_path))
     ready.change_hosts(logins={})
     notes = []

@@ -15,7 +15,6 @@ import pytest
 import playbooks
 from dr_drills.drills.cloud import build_fleet
 from dr_drills.failover.hosts.fences import HostFirewallFencer
-from dr_drills.failover.hosts.ssh import SshConnection, read_server_script
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer
 from govcloud.polling import wait_until
@@ -23,6 +22,7 @@ from govcloud.text import Text
 from inventories.components import Component
 from inventories.fences import site_networks
 from inventories.hosts import build_host_registry
+from playbooks.controller.connections import SshConnection, read_server_script
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
 from tests.inventories import application_clouds

@@ -20,6 +20,7 @@ from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from inventories.ansible import SshTarget
 from inventories.jumps import ssh_environment
+from inventories.loading import LoadedInventory
 from playbooks.controller.readiness import ssh_command
 
 KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
@@ -169,7 +170,7 @@ class SshConnection:
         )
 
 
-class SshCommandRunner:
+class HostConnections:
     """Runs commands on a cloud's hosts over SSH. `targets` maps each host to its address and SSH settings."""
 
     def __init__(self, targets: Mapping[str, tuple[str, SshTarget]]) -> None:
@@ -216,6 +217,13 @@ class SshCommandRunner:
                     host, build_ssh_command(*self._targets[host]), connect_timeout_s
                 )
             return connection
+
+
+def connect_hosts(inventory: LoadedInventory) -> HostConnections:
+    """Return the connections to an inventory's hosts. Each is made on first use."""
+    return HostConnections(
+        {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.registry.hosts}
+    )
 
 
 def build_ssh_command(address: str, target: SshTarget) -> Sequence[str]:

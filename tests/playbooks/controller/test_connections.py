@@ -10,17 +10,17 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.failover.hosts.ssh import (
-    _LOGIN_FAILED,
-    SshCommandRunner,
-    SshConnection,
-    build_ssh_command,
-    read_server_script,
-)
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.polling import wait_until
 from inventories.ansible import SshTarget
+from playbooks.controller.connections import (
+    _LOGIN_FAILED,
+    HostConnections,
+    SshConnection,
+    build_ssh_command,
+    read_server_script,
+)
 from tests.dr_drills.error_codes import raises_code
 
 SERVE = (sys.executable, "-I", "-S", "-c", read_server_script())
@@ -110,9 +110,9 @@ def test_failed_login_raises_no_answer_with_the_reason(argv: Sequence[str]) -> N
 
 def test_closed_connection_is_reopened_after_a_delay(monkeypatch: pytest.MonkeyPatch) -> None:
     """The delay keeps a host that refuses from being retried constantly."""
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.RECONNECT_DELAY_S", 0.2)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: SERVE)
-    hosts = SshCommandRunner({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))})
+    monkeypatch.setattr("playbooks.controller.connections.RECONNECT_DELAY_S", 0.2)
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda *_: SERVE)
+    hosts = HostConnections({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))})
     assert hosts.run("db-1", ("echo", "one"), SECONDS) == "one\n"
     with pytest.raises(NoAnswer):
         hosts.run("db-1", ("sh", "-c", "kill $PPID; sleep 5"), SECONDS)
@@ -125,9 +125,9 @@ def test_closed_connection_is_reopened_after_a_delay(monkeypatch: pytest.MonkeyP
 def test_host_whose_login_failed_is_not_waited_for_again(monkeypatch: pytest.MonkeyPatch) -> None:
     """A host without power must not delay the failover that its loss caused."""
     commands = iter((("false",), ("sleep", "30")))
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.RECONNECT_DELAY_S", 0.2)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: next(commands))
-    hosts = SshCommandRunner({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))})
+    monkeypatch.setattr("playbooks.controller.connections.RECONNECT_DELAY_S", 0.2)
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda *_: next(commands))
+    hosts = HostConnections({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))})
     hosts.open(("db-1",))
     time.sleep(0.3)
     began = time.monotonic()
@@ -141,9 +141,9 @@ def test_host_whose_login_failed_is_not_waited_for_again(monkeypatch: pytest.Mon
 def test_open_does_not_wait_for_an_unreachable_site(monkeypatch: pytest.MonkeyPatch) -> None:
     """It returns soon after the first login, and each failed login has a reason."""
     commands = {"10.0.0.1": SERVE, "10.0.0.2": ("sleep", "60"), "10.0.0.3": ("sh", "-c", "echo No route >&2; exit 255")}
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda address, _: commands[address])
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda address, _: commands[address])
     target = SshTarget(Path("key"), Path("known"))
-    hosts = SshCommandRunner({f"db-{n}": (f"10.0.0.{n}", target) for n in (1, 2, 3)})
+    hosts = HostConnections({f"db-{n}": (f"10.0.0.{n}", target) for n in (1, 2, 3)})
     began = time.monotonic()
 
     assert hosts.open(("db-1", "db-2", "db-3"), 50.0)
@@ -159,10 +159,10 @@ def test_open_does_not_wait_for_an_unreachable_site(monkeypatch: pytest.MonkeyPa
 def test_open_waits_for_the_first_login_when_all_hosts_are_slow(monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise a recovery on overloaded hosts would run without fencing. Later logins are not waited for."""
     commands = {"10.0.0.1": ("sh", "-c", 'sleep 1; exec "$@"', "sh", *SERVE), "10.0.0.2": ("sleep", "60")}
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.LOGIN_TIMEOUT_S", 0.1)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.SLOW_HOST_FACTOR", 100)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda address, _: commands[address])
-    hosts = SshCommandRunner({f"db-{n}": (f"10.0.0.{n}", SshTarget(Path("key"), Path("known"))) for n in (1, 2)})
+    monkeypatch.setattr("playbooks.controller.connections.LOGIN_TIMEOUT_S", 0.1)
+    monkeypatch.setattr("playbooks.controller.connections.SLOW_HOST_FACTOR", 100)
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda address, _: commands[address])
+    hosts = HostConnections({f"db-{n}": (f"10.0.0.{n}", SshTarget(Path("key"), Path("known"))) for n in (1, 2)})
     began = time.monotonic()
 
     assert hosts.open(("db-1", "db-2"))
@@ -173,9 +173,9 @@ def test_open_waits_for_the_first_login_when_all_hosts_are_slow(monkeypatch: pyt
 def test_open_waits_for_new_logins_beside_an_established_connection(monkeypatch: pytest.MonkeyPatch) -> None:
     """`recover` connects to the database hosts first. The other hosts' logins are just as slow, and must not fail."""
     slow = ("sh", "-c", 'sleep 1; exec "$@"', "sh", *SERVE)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.RECONNECT_DELAY_S", 0.2)
-    monkeypatch.setattr("dr_drills.failover.hosts.ssh.build_ssh_command", lambda *_: slow)
-    hosts = SshCommandRunner(dict.fromkeys(("db-1", "files-1"), ("10.0.0.1", SshTarget(Path("key"), Path("known")))))
+    monkeypatch.setattr("playbooks.controller.connections.RECONNECT_DELAY_S", 0.2)
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda *_: slow)
+    hosts = HostConnections(dict.fromkeys(("db-1", "files-1"), ("10.0.0.1", SshTarget(Path("key"), Path("known")))))
     hosts.open(("db-1",), SECONDS)
 
     hosts.open(("db-1", "files-1"), SECONDS)

@@ -1,0 +1,83 @@
+"""The one way into a deployed cloud: a command opens it once, and passes it to everything that it calls."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Self
+
+from govcloud.home import StateDirectory, get_state_directory
+from govcloud.text import Text
+from inventories.fleet import Fleet
+from inventories.hosts import HostRegistry, build_host_registry
+from inventories.loading import FindBundle, LoadedInventory, no_bundle, open_inventory_for_hosts, use_inventory_routes
+from playbooks.controller.connections import HostConnections, connect_hosts
+from topology.addressing.ledger import load_address_plan
+from topology.load import cloud_of, read
+from topology.model import Cloud
+
+NoteCallback = Callable[[Text], None]
+
+
+@dataclass(frozen=True)
+class DeployedCloud:
+    """A topology as it was read once, and its hosts, which are loaded on first use.
+
+    The file at `path` is never read again, so an edit cannot change what a running command has shown or confirmed.
+    `digest` is the hash of what was read. `note` shows progress to the operator.
+    """
+
+    path: Path
+    cloud: Cloud
+    digest: str
+    note: NoteCallback
+    find_bundle: FindBundle = no_bundle
+
+    @cached_property
+    def home(self) -> StateDirectory:
+        return get_state_directory(self.cloud.name, os.environ)
+
+    @cached_property
+    def registry(self) -> HostRegistry:
+        """The hosts that the topology describes. They need neither the state nor the passphrase."""
+        return build_host_registry(self.cloud, load_address_plan(self.cloud, self.path))
+
+    @cached_property
+    def inventory(self) -> LoadedInventory:
+        """The hosts as they are deployed. Loading them also routes this process's connections as SSH is routed."""
+        inventory = open_inventory_for_hosts(self.registry, self.path, os.environ, self.note, self.find_bundle)
+        use_inventory_routes(inventory)
+        return inventory
+
+    @cached_property
+    def fleet(self) -> Fleet:
+        return Fleet.from_variables(self.inventory.inventory.variables)
+
+    @cached_property
+    def hosts(self) -> HostConnections:
+        return connect_hosts(self.inventory)
+
+    def refresh(self) -> None:
+        """Forget the hosts, after servers or keys have changed. The topology stays as it was read."""
+        self.close()
+        for name in ("registry", "inventory", "fleet", "hosts"):
+            vars(self).pop(name, None)
+
+    def close(self) -> None:
+        if "hosts" in vars(self):
+            self.hosts.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def open_cloud(path: Path, note: NoteCallback, find_bundle: FindBundle = no_bundle) -> DeployedCloud:
+    """Read a topology. Raises TopologyInvalid."""
+    reading = read(path)
+    return DeployedCloud(path, cloud_of(reading), reading.digest, note, find_bundle)
