@@ -14,6 +14,8 @@ from govcloud.text import Text
 from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.loading import FindBundle, LoadedInventory, no_bundle, open_inventory_for_hosts, use_inventory_routes
+from inventories.operator_credentials import OperatorCredentials, issue_operator_credentials
+from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts
 from playbooks.controller.connections import HostConnections, connect_hosts
 from topology.addressing.ledger import load_address_plan
 from topology.load import cloud_of, read
@@ -60,10 +62,19 @@ class DeployedCloud:
     def hosts(self) -> HostConnections:
         return connect_hosts(self.inventory)
 
+    @cached_property
+    def operator(self) -> OperatorCredentials | None:
+        """This command's client certificate and the cloud's passwords; None until a deployment has generated them."""
+        return issue_operator_credentials(self.home, os.environ, self.note)
+
+    @property
+    def configured(self) -> ConfiguredHosts:
+        return ConfiguredHosts(self.home.folder / CONFIGURED_HOSTS_FILE)
+
     def refresh(self) -> None:
         """Forget the hosts, after servers or keys have changed. The topology stays as it was read."""
         self.close()
-        for name in ("registry", "inventory", "fleet", "hosts"):
+        for name in ("registry", "inventory", "fleet", "hosts", "operator"):
             vars(self).pop(name, None)
 
     def close(self) -> None:
@@ -77,7 +88,9 @@ class DeployedCloud:
         self.close()
 
 
-def open_cloud(path: Path, note: NoteCallback, find_bundle: FindBundle = no_bundle) -> DeployedCloud:
-    """Read a topology. Raises TopologyInvalid."""
-    reading = read(path)
+def open_cloud(
+    path: Path, note: NoteCallback, find_bundle: FindBundle = no_bundle, *, with_programs: bool = False
+) -> DeployedCloud:
+    """Read a topology. `with_programs` also checks the files of its managed applications. Raises TopologyInvalid."""
+    reading = read(path, with_programs=with_programs)
     return DeployedCloud(path, cloud_of(reading), reading.digest, note, find_bundle)
