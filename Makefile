@@ -6,7 +6,7 @@ BIN := .venv/bin
 # Container images often disable bytecode caching, which delays the start of every test worker by 6 s.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: quickstart demo clouds bundle test acceptance release release-status extended check tools lint types unit stock site guest lab city year bench rto failover stability scaling soak deaths docs clean install
+.PHONY: quickstart demo clouds bundle test acceptance release release-status check tools lint types unit stock site guest year bench rto failover stability scaling soak docs clean install
 .DEFAULT_GOAL := check
 
 quickstart:
@@ -45,9 +45,6 @@ release: tools
 release-status: install
 	@$(BIN)/python -m tests.release --status </dev/null
 
-extended: tools
-	$(BIN)/pytest --durations=12 -m "extended and not (bench or city)" </dev/null
-
 check: tools
 	@$(MAKE) -s -j2 -O lint types unit
 
@@ -78,12 +75,6 @@ site: install
 guest: install
 	$(BIN)/python -m lab.stock image </dev/null
 
-lab: install
-	$(BIN)/pytest -q -m "lab_internals and not city" </dev/null
-
-city: install
-	$(BIN)/pytest -q -s -m "city and not (bench or year or deaths)" </dev/null
-
 year: install
 	$(BIN)/pytest -q -s -m year </dev/null
 
@@ -103,9 +94,6 @@ failover stability scaling: tools
 
 soak: tools
 	$(UNDER_LOAD) $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(ARGS) </dev/null
-
-deaths: install
-	$(BIN)/pytest -q -s tests/lab/test_controller_death.py </dev/null
 
 docs: install
 	$(BIN)/python -m topology.formats.reference >docs/reference/topology-language.md

@@ -10,7 +10,7 @@ from commands.app.group import applications
 from commands.dashboard import dashboard_command
 from commands.deploy import options as m
 from commands.drill import handbook
-from commands.drill.group import approve, drill, vouch
+from commands.drill.group import drill
 from commands.drill.report_group import report
 from commands.flow.group import register_flow_commands
 from commands.help.texts import ROOT_HELP
@@ -28,17 +28,14 @@ from commands.registration import (
 from commands.state.group import state
 from commands.status.options import Isolation, Publish, Readiness
 from commands.terminal import create_terminal
-from commands.usage.group import Minutes, register_usage_commands
+from commands.usage.group import Minutes, usage
 from commands.viewer_certificate import secrets
 from govcloud.console import Console
 
 app = create_app(ROOT_HELP)
-for _group in (handbook.commands, dashboard_command.commands, applications, state, secrets, drill, lab, report):
+for _group in (handbook.commands, dashboard_command.commands, applications, state, secrets, drill, lab, report, usage):
     app.add_typer(_group)
-register_usage_commands(app)
 register_flow_commands(app)
-command(app, "approve")(approve)
-command(app, "vouch")(vouch)
 command(app, "init")(init)
 
 
@@ -84,13 +81,12 @@ def assess(
     shape: o.OutputFormat = o.Format.TEXT,
     to: o.OutputFiles = [],
     base: o.BaseRevision = None,
-    html: o.OlderHtmlFile = None,
     opened: o.OpenInBrowser = False,
 ) -> int:
     from commands.assess import run as c
     from commands.assess.formats import OutputOptions
 
-    page = next((file for file in reversed(to) if file.suffix == ".html"), html)
+    page = next((file for file in reversed(to) if file.suffix == ".html"), None)
     files = tuple(file for file in to if file.suffix != ".html")
     return c.assess(console, path, base, OutputOptions(shape, files, page, open_browser=opened))
 
@@ -230,6 +226,34 @@ def recover(
     return c.recover(console, path, c.RecoverOptions(drill_options, to, plan_only, watch, yes, alone))
 
 
+@command(app, "approve")
+def approve(
+    console: Console,
+    path: o.Topology,
+    plan: o.ApprovedPlan,
+    who: o.ApproverName,
+    key: o.ApproverKey,
+    to: o.ApprovalTo = None,
+) -> int:
+    from commands import approve as c
+
+    return c.write_approval(console, path, plan, who, key, to)
+
+
+@command(app, "vouch")
+def vouch(
+    console: Console,
+    path: o.Topology,
+    site: o.AttestedSite,
+    who: o.ApproverName,
+    key: o.ApproverKey,
+    to: o.ApprovalTo = None,
+) -> int:
+    from commands.drill import run as c
+
+    return c.write_attestation(console, path, site, who, key, to)
+
+
 @command(app, "switchover")
 def switchover(
     console: Console,
@@ -263,8 +287,6 @@ def restore(
     yes: o.Yes = False,
     rebuild: o.Rebuild = False,
     rehearse: o.Rehearse = False,
-    schedule: o.OlderCalendar = None,
-    to: o.MaybeTimerFolder = None,
 ) -> int:
     from datetime import UTC, datetime
 
@@ -276,9 +298,9 @@ def restore(
 
     console.limit_width()
     restore_flags = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
-    restore_flags |= {"--rebuild": rebuild, "--beside": beside, "--output": bool(to)}
+    restore_flags |= {"--rebuild": rebuild, "--beside": beside}
     restore_flags |= {"--application": application, "--path": file, "--service": service or None}
-    c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse, "--schedule": schedule})
+    c.check_usage({**restore_flags, "--approval": approval, "--rehearse": rehearse})
     if put_back:  # only the comparison, which can take hours, would show whether an approval is needed
         require_named_operator()
     target_time = parse_target_time(at, datetime.now(UTC)) if at else None
@@ -295,8 +317,6 @@ def restore(
                 ),
                 yes=yes,
             )
-        if schedule:
-            return c.schedule_restore_test(console, database_service, schedule, repository, to or Path())
         return c.run_restore_test(console, database_service) if rehearse else c.list_backups(console, database_service)
 
 
@@ -372,10 +392,9 @@ def timers(
     schedule: o.Calendar = None,
     every: Minutes = None,
 ) -> None:
-    from commands.drill.timers import schedule_drills
-    from commands.timers import build_maintenance_units
+    from commands.timers import write_timers
 
-    schedule_drills(console, path, output, build_maintenance_units(path, schedule, every))
+    write_timers(console, path, output, schedule, every)
 
 
 @command(app, "routes")

@@ -64,7 +64,7 @@ BackendUrl = Annotated[
     ),
 ]
 TopologyFolder = Annotated[
-    Path, build_option("--output --to", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")
+    Path, build_option("--output", "directory to write the topologies to", "拓扑文件写入的目录", "DIR")
 ]
 StackName = Annotated[
     str,
@@ -94,7 +94,7 @@ OutputFormat = Annotated[Format, build_option("--format", "output format", "结�
 OutputFiles = Annotated[
     list[Path],
     build_option(
-        "--output --to",
+        "--output",
         "also write to this file: .json, .sarif, .xml (JUnit), .md or, for assess, .html (repeatable)",
         "同时写入此文件，格式由后缀决定：.json、.sarif、.xml（JUnit）、.md，assess 另有 .html（可重复）",
         "FILE",
@@ -215,9 +215,7 @@ ApprovedPlan = Annotated[
 ]
 ApproverName = Annotated[str, build_option("--as", "your name in the approvers file", "您在批准人文件中的名称", "NAME")]
 ApproverKey = Annotated[Path, build_option("--key", "your OpenSSH private key", "您的 OpenSSH 私钥", "FILE")]
-ApprovalTo = Annotated[
-    Path | None, build_option("--output --to", "output file or directory", "写入的文件或目录", "PATH")
-]
+ApprovalTo = Annotated[Path | None, build_option("--output", "output file or directory", "写入的文件或目录", "PATH")]
 AttestationFiles = Annotated[
     list[Path],
     build_option(
@@ -264,7 +262,7 @@ Window = Annotated[
     ),
 ]
 DrillRun = Annotated[str, build_argument("RUN", "run ID, see `drill history`", "演练编号，见 `drill history`")]
-TimerFolder = Annotated[Path, build_option("--output --to", "output directory", "写入的目录", "DIR")]
+TimerFolder = Annotated[Path, build_option("--output", "output directory", "写入的目录", "DIR")]
 RefreshBundle = Annotated[
     bool,
     build_option(
@@ -284,7 +282,7 @@ MaybeHost = Annotated[
 SshExportFolder = Annotated[
     Path | None,
     build_option(
-        "--output --out",
+        "--output",
         "write addresses, private keys and SSH config to a new directory, to log in without govcloud",
         "写入新目录：地址、私钥与 ssh 配置，用于在没有本工具时登录主机",
         "DIR",
@@ -293,9 +291,8 @@ SshExportFolder = Annotated[
 RunName = Annotated[str, build_argument("RUN", "run ID or run directory", "演练编号或其目录")]
 HtmlFile = Annotated[
     Path | None,
-    build_option("--output --html", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE"),
+    build_option("--output", "also write the HTML report to this file", "同时把 HTML 报告写入此文件", "FILE"),
 ]
-OlderHtmlFile = Annotated[Path | None, typer.Option("--html", hidden=True)]
 Evidence = Annotated[Path, build_argument("PATH", "run directory or journal file", "演练目录或日志文件")]
 BreakGlass = Annotated[
     bool,
@@ -405,5 +402,3 @@ Calendar = Annotated[
     str | None,
     build_option("--schedule", "when to test restores (default: weekly)", "恢复测试的时间（默认每周）", "CALENDAR"),
 ]
-OlderCalendar = Annotated[str | None, typer.Option("--schedule", hidden=True)]
-MaybeTimerFolder = Annotated[Path | None, typer.Option("--output", "--to", hidden=True)]

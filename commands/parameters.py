@@ -18,8 +18,7 @@ def choose_help(en: str, zh: str) -> str:
 
 
 def build_option(name: str, en: str, zh: str, metavar: str | None = None, **limits: Any) -> Any:
-    """Return an option. `name` may be followed by older spellings, separated by spaces."""
-    return typer.Option(*name.split(), metavar=metavar, help=choose_help(en, zh), **limits)
+    return typer.Option(name, metavar=metavar, help=choose_help(en, zh), **limits)
 
 
 def build_argument(metavar: str, en: str, zh: str) -> Any:
@@ -37,7 +36,8 @@ def check_extensions(files: Iterable[Path], extensions: Collection[str]) -> None
             raise WrongUsage(what, code="output-format-unknown", where=str(file))
 
 
-def select_outputs(files: Collection[Path], **defaults: Path | None) -> list[Path | None]:
-    """Return, for each keyword, the last --output file with that extension, or else the keyword's value."""
-    check_extensions(files, [f".{extension}" for extension in defaults])
-    return list((defaults | {file.suffix[1:]: file for file in files}).values())
+def select_outputs(files: Collection[Path], *extensions: str) -> list[Path | None]:
+    """Return the last --output file with each of the extensions, or None if there is no such file."""
+    check_extensions(files, extensions)
+    last = {file.suffix: file for file in files}
+    return [last.get(extension) for extension in extensions]

@@ -83,7 +83,7 @@ class SectionedGroup(TyperGroup):
 
     def format_help_text(self, ctx: Any, formatter: Any) -> None:
         super().format_help_text(ctx, formatter)
-        helps = {name: one.help or "" for name, one in self.commands.items() if not one.hidden}
+        helps = {name: one.help or "" for name, one in self.commands.items()}
         formatter.write("\n".join(format_sections(self.name or "", helps, LANG)) + "\n")
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
@@ -105,27 +105,19 @@ class GovcloudCommand(TyperCommand):
                 return shorter.parse_args(ctx, args)
         return super().parse_args(ctx, args)
 
-    def format_options(self, ctx: Any, formatter: Any) -> None:
-        """List the options without the older spellings of --output."""
-        shown = copy(self)
-        shown.params = [copy(one) for one in self.params]
-        for one in shown.params:
-            one.opts = ["--output"] if "--output" in one.opts else one.opts
-        TyperCommand.format_options(shown, ctx, formatter)
-
 
 def command(
-    app: typer.Typer, name: str, group: str = "", *, about: CommandHelp | None = None, hidden: bool = False
+    app: typer.Typer, name: str, group: str = "", *, about: CommandHelp | None = None
 ) -> Callable[[Callable[..., int | None]], Callable[..., int | None]]:
     """Register a function `(console, ...) -> exit code or None` as a command.
 
-    Its help is `about`, or else its entry in COMMAND_HELP. `hidden` is for an older spelling that must keep working.
+    Its help is `about`, or else its entry in COMMAND_HELP.
     """
     command_help = about or COMMAND_HELP[f"{group} {name}".strip()]
 
     def register(function: Callable[..., int | None]) -> Callable[..., int | None]:
         text, examples = command_help.text.say(LANG), _format_examples(command_help.examples)
-        app.command(name, cls=GovcloudCommand, help=text, epilog=examples, hidden=hidden)(_wrap_command(function))
+        app.command(name, cls=GovcloudCommand, help=text, epilog=examples)(_wrap_command(function))
         return function
 
     return register

@@ -1,4 +1,4 @@
-"""`govcloud restore`: list backups, restore and compare, rebuild a cluster, test restores, or schedule that test."""
+"""`govcloud restore`: list backups, restore and compare, rebuild a cluster, or test restores."""
 
 from __future__ import annotations
 
@@ -27,8 +27,6 @@ REQUIRED_OPTIONS = (
     ("--path", ("--application",)),
     ("--beside", ("--application",)),
     ("--approval", ("--put-back", "--rebuild")),
-    ("--schedule", ("--rehearse",)),
-    ("--output", ("--schedule",)),
 )
 CONFLICTING_OPTIONS = (
     ("--at", "--rehearse"),
@@ -216,16 +214,6 @@ def run_restore_test(console: Console, service: RestoreService) -> int:
         else Text("restore test: passed", "恢复测试：通过")
     )
     return finish_report(console, report)
-
-
-def schedule_restore_test(
-    console: Console, service: RestoreService, calendar: str, repository: str, folder: Path
-) -> int:
-    from commands.timers import build_restore_units, write_units
-
-    texts = build_restore_units(service.cloud, service.path, service.name, calendar, repository)
-    write_units(console, texts, folder.absolute())
-    return 0
 
 
 def require_confirmation(console: Console, question: Text, *, yes: bool) -> None:

@@ -104,14 +104,6 @@ def renew(
     return code
 
 
-@command(secrets, "schedule", "secrets", hidden=True)
-def schedule(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None) -> None:
-    from commands.timers import build_renewal_units, write_units
-    from topology.load import load_cloud
-
-    write_units(console, build_renewal_units(load_cloud(path), path), (to or Path()).absolute())
-
-
 def _load_credentials(console: Console, path: Path) -> CloudSecrets:
     from govcloud.home import get_state_directory
     from inventories.operator_credentials import read_cloud_secrets

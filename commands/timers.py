@@ -1,4 +1,4 @@
-"""`govcloud timers`, and what it shares with the older commands that each write one kind of systemd timer."""
+"""`govcloud timers`: writes the systemd timers of a cloud's routine maintenance and scheduled drills."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import os
 import pwd
 import shlex
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from itertools import cycle
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,7 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.drills.timers import UnitEnvironment
+    from govcloud.home import StateDirectory
     from topology.model import Cloud
 
 USAGE_INTERVAL_MINUTES = 15
@@ -40,12 +41,85 @@ Secrets are never written into a systemd unit, so a timer must read them from fi
 """
 
 
-def build_maintenance_units(path: Path, calendar: str | None, every: int | None) -> dict[str, str]:
-    """Return the units for certificate renewal, readiness checks, restore tests and usage readings, by file name."""
-    from topology.derived.service_kind import list_databases
+def write_timers(
+    console: Console, path: Path, folder: Path, calendar: str | None = None, every: int | None = None
+) -> None:
+    """Write all timers to `folder`. `calendar` schedules the restore tests, and `every` the usage readings."""
+    from dr_drills.drills.scenarios.catalogue import load_named_scenario
+    from dr_drills.drills.timers import needs_approval, render_drill_units
+    from govcloud.home import get_state_directory
+    from topology.language.drill_requirements import TEST_FAILOVER
     from topology.load import load_cloud
 
     cloud = load_cloud(path)
+    maintenance_units = build_maintenance_units(cloud, path, calendar, every)
+    losing = [
+        name
+        for name, drill in cloud.drills.items()
+        if drill.schedule
+        and drill.scenario != TEST_FAILOVER
+        and needs_approval(drill, load_named_scenario(drill.scenario))
+    ]
+    home = get_state_directory(cloud.name, os.environ)
+    approvals = home.folder / "approvals"
+    if losing:
+        _prepare_approvals_folder(console, losing, home, approvals)
+    drill_units = render_drill_units(
+        cloud, path.absolute(), capture_unit_environment(), dict.fromkeys(losing, approvals)
+    )
+    removed = _remove_obsolete_units(console, cloud, drill_units, folder)
+    if drill_units and not cloud.of_kind("monitoring"):
+        console.note(
+            Text(
+                "the topology has no monitoring service, so no alert will report a missed, refused or failed drill",
+                "拓扑中没有监控服务，演练被错过、被拒绝或未通过时不会产生告警",
+            )
+        )
+    _write_units(console, drill_units | maintenance_units, folder, approved=losing, removed=removed)
+
+
+def _remove_obsolete_units(console: Console, cloud: Cloud, current: Collection[str], folder: Path) -> list[str]:
+    """Delete the units of drills that are no longer scheduled, so that they are not installed again; return them."""
+    from dr_drills.drills.timers import is_drill_unit_of
+
+    obsolete = [
+        file
+        for file in sorted(folder.glob("govcloud-*"))
+        if file.suffix in {".service", ".timer"}
+        and file.name not in current
+        and is_drill_unit_of(cloud, file.read_text(encoding="utf-8", errors="replace"))
+    ]
+    for file in obsolete:
+        file.unlink()
+    if timers := [file.name for file in obsolete if file.suffix == ".timer"]:
+        disable = shlex.join(["systemctl", "disable", "--now", *timers])
+        console.note(
+            Text(
+                f"some drills are no longer scheduled; to stop their timers, run as root: {disable}",
+                f"部分演练已不再定时执行；请以 root 停用其定时器：{disable}",
+            )
+        )
+    return [str(file) for file in obsolete]
+
+
+def _prepare_approvals_folder(console: Console, drills: list[str], home: StateDirectory, folder: Path) -> None:
+    home.make()
+    folder.mkdir(mode=0o700, exist_ok=True)
+    names = ", ".join(drills)
+    console.note(
+        Text(
+            f"{names}: may lose data, so each run needs a second person's approval of its plan, at most 24 hours old."
+            f" Run govcloud drill plan, then govcloud approve ... --output {folder}",
+            f"{names}：可能丢失数据，每次须由第二人在此前 24 小时内对计划签名，否则拒绝执行："
+            f"govcloud drill plan，再 govcloud approve ... --output {folder}",
+        )
+    )
+
+
+def build_maintenance_units(cloud: Cloud, path: Path, calendar: str | None, every: int | None) -> dict[str, str]:
+    """Return the units for certificate renewal, readiness checks, restore tests and usage readings, by file name."""
+    from topology.derived.service_kind import list_databases
+
     units = build_renewal_units(cloud, path) | build_readiness_units(cloud, path)
     if cloud.of_kind("object-store"):  # Without one there are no backups.
         for service, day in zip(list_databases(cloud), cycle(RESTORE_TEST_DAYS)):
@@ -71,12 +145,11 @@ def build_usage_units(cloud: Cloud, path: Path, every: int | None) -> dict[str, 
     return _render_units(f"usage-{cloud.name}", f"usage reading of {cloud.name}", argv, calendar, timeout="1h")
 
 
-def build_restore_units(cloud: Cloud, path: Path, service: str, calendar: str, repository: str = "") -> dict[str, str]:
+def build_restore_units(cloud: Cloud, path: Path, service: str, calendar: str) -> dict[str, str]:
     from operations.restore.timer import build_rehearsal_units
     from topology.language.time_zones import add_time_zone
 
     argv = ["restore", str(path.absolute()), "--service", service, "--rehearse"]
-    argv += ["--from", repository] if repository else []
     return build_rehearsal_units(
         f"{cloud.name}-{service}", add_time_zone(cloud, calendar), argv, capture_unit_environment()
     )
@@ -122,7 +195,7 @@ def capture_unit_environment() -> UnitEnvironment:
     )
 
 
-def write_units(console: Console, texts: Mapping[str, str], folder: Path, **answer: object) -> None:
+def _write_units(console: Console, texts: Mapping[str, str], folder: Path, **answer: object) -> None:
     """Write systemd unit files to `folder` and print how to enable them. `answer` is added to the --json output.
 
     Warn about secrets in the environment, because they are not passed on to the units.

@@ -1,11 +1,15 @@
-"""Entry point for `python -m govcloud`."""
+"""Entry point of the `govcloud` script and of `python -m govcloud`."""
 
+import os
 import sys
 
-# `python -m` searches the current folder first, where a user's cli.py or topology/ would replace govcloud's own.
-if not sys.flags.safe_path and __file__ != f"{sys.path[0]}/govcloud/__main__.py":
-    del sys.path[0]
+# Python searches the current folder and PYTHONPATH before the standard library and the installed packages. A user's
+# cli.py or topology/ would then replace govcloud's own, so those folders go last, unless govcloud itself is in one.
+_early_folders = set(sys.path[: sys.path.index(os.__file__.removesuffix("/os.py"))])
+_early_folders.discard(__file__.removesuffix("/govcloud/__main__.py"))
+sys.path.sort(key=lambda folder: folder in _early_folders)
 
-from cli import main
+from cli import main  # noqa: E402 - it must be found with the corrected search path
 
-main()
+if __name__ == "__main__":
+    main()

@@ -44,7 +44,7 @@ def workdir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("name", sorted(set(command_names()) - {"drill approve", "drill vouch"}))
+@pytest.mark.parametrize("name", sorted(command_names()))
 def test_help_of_every_command_has_an_example(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     """The help of each command includes an example command line."""
     code = run_cli(cli.app, [*name.split(), "--help"])

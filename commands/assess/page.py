@@ -38,7 +38,7 @@ _GRADE_TO_MAP_STATE = {"broken": "lost", "down": "lost", "unknown": "hit", "pers
 def write_assessment_page(
     console: Console, report: AssessmentReport, changes: Sequence[Text | Table], output: OutputOptions
 ) -> None:
-    """Write the HTML assessment to the --html file, or else to the state directory; with --open, open a browser."""
+    """Write the HTML assessment to the --output file, or else to the state directory; with --open, open a browser."""
     from govcloud.home import get_state_root
 
     file = output.page or get_state_root(os.environ) / "pages" / f"{report.assessment.cloud.name}.html"

@@ -101,34 +101,6 @@ def drill_run(
     return run_and_record(console, path, invocation, lambda: c.run_drill(console, path, scenario, options))
 
 
-@command(drill, "approve", hidden=True)
-def approve(
-    console: Console,
-    path: o.Topology,
-    plan: o.ApprovedPlan,
-    who: o.ApproverName,
-    key: o.ApproverKey,
-    to: o.ApprovalTo = None,
-) -> int:
-    from commands import approve as c
-
-    return c.write_approval(console, path, plan, who, key, to)
-
-
-@command(drill, "vouch", hidden=True)
-def vouch(
-    console: Console,
-    path: o.Topology,
-    site: o.AttestedSite,
-    who: o.ApproverName,
-    key: o.ApproverKey,
-    to: o.ApprovalTo = None,
-) -> int:
-    from commands.drill import run as c
-
-    return c.write_attestation(console, path, site, who, key, to)
-
-
 @command(drill, "resume", "drill")
 def drill_resume(
     console: Console,
@@ -165,13 +137,6 @@ def drill_history(console: Console, path: o.Topology) -> int:
     from commands.drill import run as c
 
     return c.show_history(console, path)
-
-
-@command(drill, "schedule", "drill", hidden=True)
-def drill_schedule(console: Console, path: o.Topology, to: o.TimerFolder = Path("timers")) -> int:
-    from commands.drill import timers as c
-
-    return c.schedule_drills(console, path, to)
 
 
 for _module in sorted(Path(__file__).parent.glob("*_command.py")):

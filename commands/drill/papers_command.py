@@ -65,7 +65,7 @@ RunNames = Annotated[
     ),
 ]
 PlanOnly = Annotated[bool, _build_option("--plan-only", Text("write only the yearly plan", "仅生成年度计划"))]
-PaperFolder = Annotated[Path, build_option("--output --to", "output directory", "写入的目录", "DIR")]
+PaperFolder = Annotated[Path, build_option("--output", "output directory", "写入的目录", "DIR")]
 Offline = Annotated[
     bool,
     _build_option(

@@ -219,10 +219,6 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         Text("Rotate secrets while the services keep running.", "在服务运行期间轮换密钥。"),
         (f"govcloud secrets renew {_EXAMPLE}", f"govcloud secrets renew {_EXAMPLE} all"),
     ),
-    "secrets schedule": CommandHelp(
-        Text("Write a daily systemd timer that renews expiring certificates.", "生成每日续期到期证书的定时器。"),
-        (f"govcloud secrets schedule {_EXAMPLE} --output timers",),
-    ),
     "state list": CommandHelp(
         Text("List the stacks of one cloud or of all clouds.", "列出某个云或所有云的堆栈。"),
         ("govcloud state list", f"govcloud state list {_EXAMPLE}"),
@@ -325,13 +321,6 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     "drill history": CommandHelp(
         Text("List the drill runs and automatic failovers of a cloud.", "列出某个云的历次演练与自动切换记录。"),
         (f"govcloud drill history {_EXAMPLE}",),
-    ),
-    "drill schedule": CommandHelp(
-        Text(
-            "Write systemd timers for the topology's drills. A missed drill runs late only within its time window.",
-            "为拓扑中的演练生成 systemd 定时器；错过的演练仅在时间窗口内补做。",
-        ),
-        (f"govcloud drill schedule {_EXAMPLE} --output timers",),
     ),
     **APP_COMMAND_HELP,
     **USAGE_COMMAND_HELP,

@@ -18,10 +18,6 @@ USAGE_COMMAND_HELP = {
         Text("Take one reading of usage and load. It does not lock the cloud.", "采集一次用量与负载；不会锁定该云。"),
         (f"govcloud usage record {_EXAMPLE}",),
     ),
-    "usage schedule": CommandHelp(
-        Text("Write a systemd timer that takes the readings.", "生成定期采集用量的 systemd 定时器。"),
-        (f"govcloud usage schedule {_EXAMPLE} --output timers",),
-    ),
     "usage report": CommandHelp(
         Text(
             "Show the usage, cost, budgets and savings of a month or a year.",

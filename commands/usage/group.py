@@ -8,8 +8,6 @@ from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Literal
 
-import typer
-
 from commands import options as o
 from commands.parameters import build_option, select_outputs
 from commands.registration import command, create_group
@@ -37,7 +35,6 @@ ReportFiles = Annotated[
         "FILE",
     ),
 ]
-OlderCsvFile = Annotated[Path | None, typer.Option("--csv", hidden=True)]
 Year = Annotated[
     int | None,
     build_option("--year", "the year (default: this year)", "年份（默认今年）", "YYYY", min=2000, max=2999),
@@ -55,11 +52,6 @@ MinHours = Annotated[
     int,
     build_option("--min-hours", "hours of measurement that advice needs", "给出建议所需的最少测量小时数", "N", min=0),
 ]
-OlderPatchFile = Annotated[Path | None, typer.Option("--patch", hidden=True)]
-
-
-def register_usage_commands(app: typer.Typer) -> None:
-    app.add_typer(usage)
 
 
 @command(usage, "record", "usage")
@@ -101,14 +93,6 @@ def record_reading(console: Console, path: o.Topology) -> int:
     return code
 
 
-@command(usage, "schedule", "usage", hidden=True)
-def write_timer(console: Console, path: o.Topology, to: o.MaybeTimerFolder = None, every: Minutes = None) -> None:
-    from commands.timers import build_usage_units, write_units
-    from topology.load import load_cloud
-
-    write_units(console, build_usage_units(load_cloud(path), path, every), (to or Path()).absolute())
-
-
 @command(usage, "report", "usage")
 def show_bill(
     console: Console,
@@ -116,8 +100,6 @@ def show_bill(
     period: Period = None,
     by: Grouping = "department",
     output: ReportFiles = None,
-    csv: OlderCsvFile = None,
-    html: o.OlderHtmlFile = None,
 ) -> int:
     from commands.usage.bill import build_bill_view
     from commands.usage.output import publish_view
@@ -126,7 +108,7 @@ def show_bill(
     from topology.derived.prices import get_billing_zone
     from topology.load import load_cloud
 
-    csv, html = select_outputs(output or (), csv=csv, html=html)
+    csv, html = select_outputs(output or (), ".csv", ".html")
     cloud = load_cloud(path)
     now = datetime.now(get_billing_zone(cloud))
     with UsageCopies(cloud.name, console.note).open_all() as stores:
@@ -140,15 +122,13 @@ def show_demand_plan(
     path: o.Topology,
     year: Year = None,
     output: ReportFiles = None,
-    csv: OlderCsvFile = None,
-    html: o.OlderHtmlFile = None,
 ) -> int:
     from commands.usage.output import publish_view
     from commands.usage.plan import build_plan_view
     from topology.derived.prices import get_billing_zone
     from topology.load import load_cloud
 
-    csv, html = select_outputs(output or (), csv=csv, html=html)
+    csv, html = select_outputs(output or (), ".csv", ".html")
     cloud = load_cloud(path)
     return publish_view(
         console, cloud, build_plan_view(cloud, year or datetime.now(get_billing_zone(cloud)).year), csv, html
@@ -161,10 +141,7 @@ def show_advice(
     path: o.Topology,
     days: Days = 35,
     min_hours: MinHours = 168,
-    patch: OlderPatchFile = None,
     output: ReportFiles = None,
-    csv: OlderCsvFile = None,
-    html: o.OlderHtmlFile = None,
 ) -> int:
     from commands.usage.advice import build_advice_view
     from commands.usage.output import publish_view
@@ -174,7 +151,7 @@ def show_advice(
     from topology.editing.resize import build_resize_patch, find_patch_root
     from topology.load import load_cloud
 
-    csv, html, patch = select_outputs(output or (), csv=csv, html=html, patch=patch)
+    csv, html, patch = select_outputs(output or (), ".csv", ".html", ".patch")
     cloud = load_cloud(path)
     with UsageCopies(cloud.name, console.note).open_all() as stores:
         advice = advise_sizes(cloud, stores[0], datetime.now(get_billing_zone(cloud)), days, min_hours)

@@ -18,7 +18,6 @@ from commands.registration import run_cli
         (["--at", "1m ago", "--rehearse"], "options-conflict", "--at --rehearse"),
         (["--rebuild", "--at", "1m ago", "--table", "t"], "options-conflict", "--rebuild --table"),
         (["--approval", "file"], "option-dependency-missing", "--approval --put-back --rebuild"),
-        (["--schedule", "daily UTC"], "option-dependency-missing", "--schedule --rehearse"),
     ],
 )
 def test_restore_with_conflicting_options_is_wrong_usage(argv, code, options, capsys) -> None:

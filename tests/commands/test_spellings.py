@@ -1,4 +1,4 @@
-"""Tests of the command list in --help, and that new and released spellings do the same."""
+"""Tests of the command list in --help, of the released commands and options, and of --output."""
 
 from __future__ import annotations
 
@@ -30,15 +30,11 @@ def workdir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
 
 
-def list_visible(group: Any) -> set[str]:
-    return {name for name, one in group.commands.items() if not one.hidden}
-
-
 def test_every_command_is_in_a_section() -> None:
     """Only a group of at most five commands may do without sections."""
     for group in GROUPS.values():
-        if group.name in SECTIONS or len(list_visible(group)) > 5:
-            assert list_visible(group) <= {name for names in SECTIONS[group.name].values() for name in names}
+        if group.name in SECTIONS or len(group.commands) > 5:
+            assert set(group.commands) <= {name for names in SECTIONS[group.name].values() for name in names}
 
 
 @pytest.mark.parametrize("locale", ["C.UTF-8", "zh_CN.UTF-8"])
@@ -49,12 +45,12 @@ def test_summaries_are_whole_and_fit_100_columns(locale: str) -> None:
     helps = json.loads(subprocess.check_output(argv, cwd=ROOT, env=environ, timeout=60))
     for name, group in GROUPS.items():
         lines = [line for line in helps[f"{name} --help"].splitlines()[1:] if line]
-        assert list_visible(group) <= {line.split()[0] for line in lines}
+        assert set(group.commands) <= {line.split()[0] for line in lines}
         assert [line for line in lines if cell_len(line) > 100 or line.endswith(("...", "…"))] == []
 
 
 def test_released_commands_and_options_still_exist() -> None:
-    """Scripts and installed timers use them. Add to the file at each release, and never remove from it."""
+    """Scripts and installed timers use them. Add to the file at each release; only a major release may remove from it."""
     for line in RELEASED:
         entry, (names, options) = APP, line.split(":")
         for name in names.split():
@@ -63,25 +59,22 @@ def test_released_commands_and_options_still_exist() -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "older", "suffix"),
-    [("validate", "--to", "sarif"), ("assess", "--html", "html"), ("usage plan", "--csv", "csv")],
+    ("name", "suffix", "content"),
+    [("validate", "sarif", '"runs"'), ("assess", "html", "</html>"), ("usage plan", "csv", "\ufeff")],
 )
-def test_output_selects_the_format_by_extension(name: str, older: str, suffix: str) -> None:
-    """The format is that of the older option. An unknown extension is a usage error."""
+def test_output_selects_the_format_by_extension(name: str, suffix: str, content: str) -> None:
     line = [*name.split(), str(ROOT / "topology/hangzhou.yaml")]
-    assert run_cli(cli.app, [*line, older, f"a.{suffix}"]) == run_cli(cli.app, [*line, "--output", f"b.{suffix}"])
-    assert Path(f"a.{suffix}").read_bytes()[:100] == Path(f"b.{suffix}").read_bytes()[:100]
-    assert run_cli(cli.app, [*line, "--output", "c.doc"]) == 2
+    assert run_cli(cli.app, [*line, "--output", f"a.{suffix}"]) == run_cli(cli.app, line)
+    assert content in Path(f"a.{suffix}").read_text(encoding="utf-8")
+    assert run_cli(cli.app, [*line, "--output", "b.doc"]) == 2
 
 
-def test_timers_writes_the_units_of_the_older_commands() -> None:
-    """It adds the restore tests, and a second run removes nothing."""
-    for group in ("drill", "secrets", "usage"):
-        assert run_cli(cli.app, [group, "schedule", QUANZHOU, "--to", "older"]) == 0
+def test_timers_writes_every_kind_of_unit() -> None:
+    """A second run removes nothing."""
     for _ in range(2):
         assert run_cli(cli.app, ["timers", QUANZHOU, "--every", "15"]) == 0
-    older, units = ({file.name: file.read_text() for file in Path(name).iterdir()} for name in ("older", "timers"))
-    assert older.items() < units.items()
+    units = {file.name: file.read_text() for file in Path("timers").iterdir()}
+    assert {name.split("-")[1] for name in units} >= {"drill", "secrets", "readiness", "restore", "usage"}
     assert "--rehearse" in units["govcloud-restore-quanzhou-citizen-db.service"]
 
 

@@ -9,12 +9,15 @@ from typer.testing import CliRunner
 
 from cli import app
 from commands.timers import SECRET_FILES, build_maintenance_units
+from topology.load import load_cloud
 
 
 def schedule(topology):
-    ended = CliRunner().invoke(app, ["secrets", "schedule", str(topology), "--to", str(topology.parent / "timers")])
+    ended = CliRunner().invoke(app, ["timers", str(topology), "--output", str(topology.parent / "timers")])
     assert ended.exit_code == 0, ended.output
-    return next(topology.parent.glob("timers/*.service")).read_text(encoding="utf-8").splitlines(), ended.output
+    return next(topology.parent.glob("timers/govcloud-secrets-*.service")).read_text(
+        encoding="utf-8"
+    ).splitlines(), ended.output
 
 
 def test_timer_runs_as_the_account_that_wrote_it(topology, monkeypatch):
@@ -42,7 +45,7 @@ def test_only_the_readiness_timer_publishes_its_result(topology, monkeypatch, is
     """Otherwise a run by hand would hide that the timer has stopped."""
     published = []
     monkeypatch.setattr("operations.readiness.publish.publish_readiness", lambda *given: published.append(given[1]))
-    units = build_maintenance_units(topology, None, None)
+    units = build_maintenance_units(load_cloud(topology), topology, None, None)
     (service,) = (text for name, text in units.items() if "readiness" in name and name.endswith(".service"))
     timer_argv = shlex.split(service.partition("ExecStart=")[2].splitlines()[0])[1:]
 

@@ -45,7 +45,7 @@ def commands() -> set[str]:
     """Return the full name of every command that --help lists: `deploy`, `lab up`, ..."""
     names = set()
     for name, entry in build_command().commands.items():  # type: ignore[attr-defined] # the root is a group
-        names |= {f"{name} {sub}" for sub, one in getattr(entry, "commands", {}).items() if not one.hidden} or {name}
+        names |= {f"{name} {sub}" for sub in getattr(entry, "commands", {})} or {name}
     return names
 
 

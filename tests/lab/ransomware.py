@@ -39,7 +39,7 @@ def restore_with_approval(run: RunCommand, topology: Path, scratch: Path, *selec
     plan = run("restore", *options, "--keep", expect=4).document["plan_sha256"]
     (folder := scratch / plan).mkdir()
     key = create_approvers(folder, topology, ["li.na"])["li.na"]
-    run("drill approve", "--plan", plan, "--as", "li.na", "--key", key, "--to", folder / "approval")
+    run("approve", "--plan", plan, "--as", "li.na", "--key", key, "--output", folder / "approval")
     ended = run("restore", *options, "--approval", folder / "approval")
     print(f"restored in {ended.seconds:.0f} s: {ended.document['files']}")
     assert {change["state"] for change in ended.document["changes"]} == {"done"}

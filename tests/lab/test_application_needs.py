@@ -149,7 +149,7 @@ def test_one_database_is_restored_while_another_keeps_its_newer_rows(tenants: Te
     options = ("--at", target_time, "--database", tenants.registry["db"]["name"], "--put-back", "--yes", "--json")
 
     plan = city.run("restore", *options, "--keep", expect=4).document["plan_sha256"]
-    city.run("drill approve", "--plan", plan, "--as", "li.na", "--key", key, "--to", approval)
+    city.run("approve", "--plan", plan, "--as", "li.na", "--key", key, "--output", approval)
     city.run("restore", *options, "--approval", approval)
 
     assert tenants.run_sql(tenants.registry, "DELETE FROM cases RETURNING id") == [(1,)]

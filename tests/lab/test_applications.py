@@ -152,7 +152,7 @@ def test_city_loss_needs_a_second_person_and_counts_the_losses(city: Application
     refused = city.run("drill run", scenario, "--allow-data-loss", "--json", expect=4)
     assert refused.document["error"]["code"] == "approval-required"
     plan = city.run("drill plan", scenario, "--json").document["plan_sha256"]
-    city.run("drill approve", "--plan", plan, "--as", "li.na", "--key", key, "--to", approval)
+    city.run("approve", "--plan", plan, "--as", "li.na", "--key", key, "--output", approval)
 
     with watch_processes(city, application, "java") as history:
         report = city.run_drill(scenario, "--approval", approval, "--allow-data-loss")

@@ -95,7 +95,7 @@ class Reader:
 def begin(demo_city: DeployedCity) -> Reader:
     """Write the folder while the tool is there, and see who leads."""
     if not (demo_city.folder / FOLDER).exists():
-        demo_city.govcloud.run("inventory", demo_city.path, "--out", demo_city.folder / FOLDER)
+        demo_city.govcloud.run("inventory", demo_city.path, "--output", demo_city.folder / FOLDER)
     servers = {place.site: place for place in demo_city.fleet.running(Component.PATRONI) if place.active}
     leads = next(
         site for site, place in servers.items() if read_patroni(demo_city.web, place.address).role == "primary"

@@ -174,7 +174,7 @@ def test_pg_dump_file_replaces_an_applications_data_only_with_an_approval(
     plan = run(*load, expect=4).document["plan_sha256"]
     assert "dumped.invalid" not in run_pdnsutil("list-all-zones")
     key = create_approvers(tmp_path, small_city.path, ["li.na"])["li.na"]
-    run("drill approve", "--plan", plan, "--as", "li.na", "--key", key, "--to", tmp_path / "approval")
+    run("approve", "--plan", plan, "--as", "li.na", "--key", key, "--output", tmp_path / "approval")
     run(*load, "--approval", tmp_path / "approval")
 
     assert run_pdnsutil("list-zone", "dumped.invalid") == before

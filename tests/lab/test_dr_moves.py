@@ -101,7 +101,7 @@ def take_over_at_dr_site(demo_city: DeployedCity, key: Path) -> None:
     run, drill = demo_city.govcloud.run, (demo_city.path, "city-failover")
     plan = run("drill", "plan", *drill, "--json", expect=None).document["plan_sha256"]
     approval = key.with_suffix(".approval")
-    run("drill", "approve", demo_city.path, "--plan", plan, "--as", key.name, "--key", key, "--to", approval)
+    run("approve", demo_city.path, "--plan", plan, "--as", key.name, "--key", key, "--output", approval)
     signed = ("--plan", plan, "--approval", approval, "--allow-data-loss")
     print(run("drill", "run", *drill, *signed, expect=None, limit=LIMIT_S).text)
     assert query(demo_city, AWAY, "select pg_is_in_recovery()") == "f"

@@ -61,9 +61,7 @@ def test_damaged_data_is_kept_and_rebuild_needs_approval(demo_city: DeployedCity
     words = ("restore", demo_city.path, "--rebuild", "--at", at, "--yes", "--json")
     plan = demo_city.govcloud.run(*words, expect=4).document["plan_sha256"]
     key, signed = create_approvers(tmp_path, demo_city.path, ["li.na"])["li.na"], tmp_path / "signed"
-    demo_city.govcloud.run(
-        "drill", "approve", demo_city.path, "--plan", plan, "--as", "li.na", "--key", key, "--to", signed
-    )
+    demo_city.govcloud.run("approve", demo_city.path, "--plan", plan, "--as", "li.na", "--key", key, "--output", signed)
 
     kept = demo_city.govcloud.run(*words, "--approval", signed).document["changes"][0]["kept"]
 

@@ -183,5 +183,5 @@ def seated(town: Town, seat: str, folder: Path) -> OnCallOperator:
     operator = Govcloud(
         folder / "home", folder / "clouds.yaml", without_lab(demo_city.layout, seat), LOGNAME="zhao.min"
     )
-    (joined,) = operator.run("join", f"file://{town.stores['away']}", "--to", folder, "--json").document["clouds"]
+    (joined,) = operator.run("join", f"file://{town.stores['away']}", "--output", folder, "--json").document["clouds"]
     return OnCallOperator(operator, Path(joined["topology"]), town.duty.people)

@@ -87,7 +87,7 @@ def test_overwriting_live_rows_needs_a_second_person(
     assert "100000" in query_kept_instance(refused, folder, statements)
     for who, key in create_approvers(tmp_path, demo_city.path, ("wang.fang", "li.na")).items():
         demo_city.govcloud.run(
-            "drill", "approve", demo_city.path, "--plan", plan, "--as", who, "--key", key, "--to", f"{key}.ok"
+            "approve", demo_city.path, "--plan", plan, "--as", who, "--key", key, "--output", f"{key}.ok"
         )
     demo_city.govcloud.run(*words, "--keep", "--approval", tmp_path / "wang.fang.ok", expect=4)
     assert sql(demo_city, primary, COUNT) == "10"

@@ -205,7 +205,7 @@ def test_jinan_advice_shrinks_only_the_idle_host(city: DeployedCity) -> None:
     achieved = {name: float(loop.wait().out) for name, loop in loops.items()}
     patch = city.folder / "smaller.patch"
 
-    ended = city.govcloud.run("usage", "advise", city.path, "--min-hours", "0", "--patch", patch, "--json", expect=6)
+    ended = city.govcloud.run("usage", "advise", city.path, "--min-hours", "0", "--output", patch, "--json", expect=6)
     subprocess.run(["git", "-C", city.folder, "apply", patch], check=True, timeout=60)
 
     advice, services = {one["name"]: one for one in ended.document["advice"]}, load_cloud(city.path).services

@@ -82,7 +82,7 @@ def patches(city: YearCity) -> None:
 def stolen_secrets(city: YearCity) -> None:
     """Everything is renewed, with a kill -9 on the way; certificate, password and key from before are refused."""
     old, folders = replace(city).credentials, [city.folder / f"{age}-{time.time_ns()}" for age in ("old", "new")]
-    city.run("inventory", "--out", folders[0])
+    city.run("inventory", "--output", folders[0])
     with city.used("secrets, first stage"):
         assert city.run("secrets renew", "all", "--step", "--yes", "--json").document["stage"] == "announce"
     with city.used("secrets, other stages"):
@@ -104,7 +104,7 @@ def stolen_secrets(city: YearCity) -> None:
         use(now.credentials)
         with pytest.raises(NoAnswer):
             use(stolen)
-    city.run("inventory", "--out", folders[1])
+    city.run("inventory", "--output", folders[1])
     tries = (subprocess.run([one / "on", "north", "etcd", "true"], timeout=60, check=False) for one in folders)
     assert [one.returncode for one in tries] == [1, 0]
 

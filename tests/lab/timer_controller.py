@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -74,9 +75,11 @@ class TimerController:
         """Write the units as the account, and then run the command that govcloud prints for root."""
         (self.files / "city.yaml").write_text(topology_text, encoding="utf-8")
         settings = "GOVCLOUD_PASSPHRASE_FILE=passphrase OS_CLIENT_CONFIG_FILE=clouds.yaml"
-        command = f"{settings} {shlex.quote(str(PROGRAM))} drill schedule city.yaml"
+        command = f"{settings} {shlex.quote(str(PROGRAM))} timers city.yaml"
         printed = self.run("runuser", "--user", ACCOUNT, "--", "bash", "-c", f"cd {HOME} && HOME={HOME} {command}")
-        self.run("bash", "-c", printed.rpartition("run as root: ")[2].partition("\n")[0])
+        install = printed.rpartition("run as root: ")[2].partition("\n")[0]
+        # The maintenance timers stay disabled, because they could fire during a drill.
+        self.run("bash", "-c", re.sub(r" govcloud-(secrets|readiness|restore|usage)-\S+\.timer", "", install))
 
     def read_property(self, unit: str, name: str) -> str:
         return self.run("systemctl", "show", "--value", f"--property={name}", unit).strip()

@@ -42,7 +42,7 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def judge(command: str, path: Path, base: str = "HEAD") -> Verdict:
     """Run a command, and require that JSON, SARIF and JUnit agree with its exit code."""
     files = [path.parent.parent / f"report.{suffix}" for suffix in ("md", "json", "sarif", "xml")]
-    exit_code = run_cli(cli.app, [*command.split(), str(path), "--base", base, *(f"--to={file}" for file in files)])
+    exit_code = run_cli(cli.app, [*command.split(), str(path), "--base", base, *(f"--output={file}" for file in files)])
     comment, text, sarif, junit = (file.read_text(encoding="utf-8") for file in files)
     document, results = json.loads(text), json.loads(sarif)["runs"][0]["results"]
     rules = [finding["id"] for finding in document["findings"]]

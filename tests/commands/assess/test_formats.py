@@ -1,4 +1,4 @@
-"""Tests of `--format` and `--to` for `validate` and `assess`: all formats give the same result."""
+"""Tests of `--format` and `--output` for `validate` and `assess`: all formats give the same result."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_output_files_agree_with_the_exit_code(tmp_path: Path, command: str, cod
     path = write_town(tmp_path, wrong) if code else write_town(tmp_path, (f"    applications:\n      {PORTAL}\n", ""))
     files = [tmp_path / f"answer{ending}" for ending in FORMAT_BY_EXTENSION]
 
-    assert run_cli(cli.app, [command, str(path), *[word for file in files for word in ("--to", str(file))]]) == code
+    assert run_cli(cli.app, [command, str(path), *[word for file in files for word in ("--output", str(file))]]) == code
     assert [bool(count_errors(file)) for file in files] == [bool(code)] * len(files)
 
 
@@ -57,7 +57,7 @@ def test_assess_of_invalid_topology_uses_the_requested_format(
     """A pipeline can display the errors, and the exit code reports invalid input."""
     bad = BAD / "duplicate-key.yaml"
 
-    assert run_cli(cli.app, ["assess", str(bad), "--format", shape, "--to", "errors.sarif"]) == 3
+    assert run_cli(cli.app, ["assess", str(bad), "--format", shape, "--output", "errors.sarif"]) == 3
     output = capsys.readouterr()
     assert "T012" in output.out
     assert "T012" in output.err
@@ -78,5 +78,5 @@ def test_format_json_equals_the_json_option(tmp_path: Path, capsys: pytest.Captu
 
 def test_unknown_file_extension_is_wrong_usage(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The error lists the valid extensions before the topology is read."""
-    assert run_cli(cli.app, ["validate", "nowhere.yaml", "--to", "answer.doc"]) == 2
+    assert run_cli(cli.app, ["validate", "nowhere.yaml", "--output", "answer.doc"]) == 2
     assert ".sarif" in capsys.readouterr().err

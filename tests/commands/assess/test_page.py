@@ -100,7 +100,7 @@ def test_assess_with_open_writes_and_opens_the_page(
     assert opened == [(home / "pages" / "smalltown.html").as_uri()]
     assert "no browser" in capsys.readouterr().err
 
-    run_cli(cli.app, ["assess", path, "--html", str(file), "--lang", "zh"])
+    run_cli(cli.app, ["assess", path, "--output", str(file), "--lang", "zh"])
     assert '<html lang="zh">' in file.read_text(encoding="utf-8")
     assert len(opened) == 1
 

@@ -77,7 +77,7 @@ def test_every_format_shows_a_claim_by_title(tmp_path: Path, capsys: Capture) ->
     path = town.write_cloud(tmp_path, permits={**town.CLAIMED, "title": {"en": "<b>Permits</b>"}})
     page, comment = tmp_path / "page.html", tmp_path / "comment.md"
 
-    code = run_cli(cli.app, ["assess", str(path), "--html", str(page), "--to", str(comment)])
+    code = run_cli(cli.app, ["assess", str(path), "--output", str(page), "--output", str(comment)])
     documents = [file.read_text(encoding="utf-8") for file in (page, comment)]
 
     assert code == 6
@@ -92,7 +92,7 @@ def test_long_list_is_shortened_only_in_text(tmp_path: Path, capsys: Capture) ->
     many = {f"a{n}": {**town.PLAIN, "title": {"en": f"Title {n}."}} for n in range(MAX_APPLICATIONS + 1)}
     page, last = tmp_path / "page.html", f"Title {MAX_APPLICATIONS}."
 
-    run_cli(cli.app, ["assess", str(town.write_cloud(tmp_path, **many)), "--html", str(page)])
+    run_cli(cli.app, ["assess", str(town.write_cloud(tmp_path, **many)), "--output", str(page)])
 
     assert last not in capsys.readouterr().out
     assert last in page.read_text(encoding="utf-8")
@@ -126,7 +126,7 @@ def test_change_in_protection_decides_the_comparison(
     accepted = [{"finding": one.id, "at": one.path, "reason": {"en": "Intended."}, "until": until} for one in others]
     town.write_cloud(path.parent, {"accepted": accepted}, permits=after)
 
-    code, document = run_json(capsys, "assess", path, "--base", "HEAD", "--to", tmp_path / "junit.xml")
+    code, document = run_json(capsys, "assess", path, "--base", "HEAD", "--output", tmp_path / "junit.xml")
 
     assert (code, [one["name"] for one in document["protection"]]) == (exit_code, ["land-permits"])
     assert ("<failure" in (tmp_path / "junit.xml").read_text(encoding="utf-8")) == bool(exit_code)

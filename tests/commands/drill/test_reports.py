@@ -50,7 +50,7 @@ def test_show_as_json_is_the_document(run: Path, capsys: pytest.CaptureFixture[s
 
 def test_show_with_html_writes_the_page_there(run: Path, tmp_path: Path) -> None:
     """The page can be regenerated from the journal at any path."""
-    assert run_cli(cli.app, ["report", "show", str(run), "--html", str(tmp_path / "page.html")]) == 0
+    assert run_cli(cli.app, ["report", "show", str(run), "--output", str(tmp_path / "page.html")]) == 0
     assert (tmp_path / "page.html").read_text(encoding="utf-8").startswith("<!doctype html>")
 
 

@@ -9,8 +9,8 @@ import pytest
 
 import cli
 from commands.drill import run as drills
-from commands.drill.timers import schedule_drills
 from commands.registration import run_cli
+from commands.timers import write_timers
 from dr_drills.drills.scheduled_runs import SCHEDULED_RUNS_FOLDER, ScheduledRun, read_scheduled_runs, select_last_runs
 from govcloud.errors import GateRefused
 from govcloud.home import StateDirectory
@@ -45,7 +45,7 @@ def end_drills_with(monkeypatch: pytest.MonkeyPatch, ending: int | BaseException
 def test_generated_command_records_an_ending_before_any_journal(topology: Path, name: str) -> None:
     """The cloud was never deployed, so the real command stops before it has planned anything."""
     topology.write_text(topology.read_text(encoding="utf-8") + TEST_FAILOVER, encoding="utf-8")
-    schedule_drills(console(), topology, topology.parent)
+    write_timers(console(), topology, topology.parent)
     service = next(topology.parent.glob(f"*{name}.service")).read_text(encoding="utf-8")
 
     assert run_cli(cli.app, shlex.split(service.partition("ExecStart=")[2].partition("\n")[0])[1:]) == 3

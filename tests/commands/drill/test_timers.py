@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from commands import timers
-from commands.drill import timers as drill_timers
 from govcloud.console import Console
 from govcloud.errors import TopologyInvalid
 from tests.commands.drilltown import NAME, console
@@ -35,7 +34,7 @@ def stderr_of(json_console: Console) -> str:
 def units_of(topology: Path) -> dict[str, str]:
     """Return the units written for a topology, by drill name and unit type."""
     folder = topology.parent / "timers"
-    assert drill_timers.schedule_drills(console(), topology, folder) == 0
+    timers.write_timers(console(), topology, folder)
     mark = f"govcloud-drill-{NAME}-"
     return {path.name.removeprefix(mark): path.read_text(encoding="utf-8") for path in folder.glob(f"{mark}*")}
 
@@ -65,7 +64,7 @@ def test_drill_service_inherits_paths_but_no_secrets(topology: Path, monkeypatch
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", "clouds 100%.yaml")
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "canary-7f3a")
     json_console = console()
-    drill_timers.schedule_drills(json_console, topology, topology.parent / "timers")
+    timers.write_timers(json_console, topology, topology.parent / "timers")
     service = units_of(topology)["weekly.service"]
 
     assert f"Environment=GOVCLOUD_HOME={topology.parent}/home\n" in service
@@ -79,7 +78,7 @@ def test_drill_with_data_loss_reads_approval_from_private_folder(topology: Path)
     topology.write_text(topology.read_text(encoding="utf-8") + LOSING, encoding="utf-8")
     folder = topology.parent / "home" / "stacks" / NAME / "approvals"
     json_console = console()
-    drill_timers.schedule_drills(json_console, topology, topology.parent / "timers")
+    timers.write_timers(json_console, topology, topology.parent / "timers")
     written = units_of(topology)
 
     assert f"--approval {folder} --allow-data-loss" in written["quarterly.service"]
@@ -94,7 +93,7 @@ def test_drill_schedule_prints_a_valid_systemctl_command(topology: Path) -> None
     """The printed command is run against an empty root directory."""
     root, json_console = topology.parent / "root", console()
     (root / "etc/systemd/system").mkdir(parents=True)
-    drill_timers.schedule_drills(json_console, topology, topology.parent / "my timers")
+    timers.write_timers(json_console, topology, topology.parent / "my timers")
     line = (
         stderr_of(json_console)
         .partition("as root: ")[2]
@@ -110,7 +109,7 @@ def test_drill_schedule_of_the_example_writes_a_timer_per_drill(topology: Path) 
     """Every scheduled entry under `drills` can be run unchanged."""
     folder, quanzhou = topology.parent / "timers", load_cloud(city.QUANZHOU)
 
-    assert drill_timers.schedule_drills(console(), city.QUANZHOU, folder) == 0
+    timers.write_timers(console(), city.QUANZHOU, folder)
     scheduled = [name for name, drill in quanzhou.drills.items() if drill.schedule]
     assert len(list(folder.glob("govcloud-drill-*.timer"))) == len(scheduled) == 7
 
@@ -119,7 +118,7 @@ def test_drill_schedule_of_the_example_writes_a_timer_per_drill(topology: Path) 
 def test_drill_units_of_the_example_pass_systemd_verify(topology: Path) -> None:
     """Systemd accepts the units and rejects one with a deliberate error."""
     folder = topology.parent / "timers"
-    drill_timers.schedule_drills(console(), city.QUANZHOU, folder)
+    timers.write_timers(console(), city.QUANZHOU, folder)
     wrong = topology.parent / "wrong.timer"
     wrong.write_text("[Timer]\nOnCalendar=Sat 25:00\nUnit=govcloud-drill-quanzhou-monthly-switchover.service\n")
 
@@ -141,7 +140,7 @@ def test_drill_schedule_with_unknown_scenario_suggests_a_name(topology: Path) ->
     topology.write_text(text, encoding="utf-8")
     line = next(number for number, row in enumerate(text.splitlines(), 1) if "both-activ-lost" in row)
     with pytest.raises(TopologyInvalid) as refused:
-        drill_timers.schedule_drills(console(), topology, topology.parent / "timers")
+        timers.write_timers(console(), topology, topology.parent / "timers")
 
     (finding,) = refused.value.findings
     assert (finding.place.file, finding.place.line) == (str(topology), line)
@@ -156,7 +155,7 @@ def test_units_of_a_drill_that_is_no_longer_scheduled_are_deleted(topology: Path
     text = units_of(topology)["weekly.timer"]
     other.write_text(text.replace(f"of {NAME}", f"of {NAME}-two"), encoding="utf-8")
     topology.write_text(topology.read_text(encoding="utf-8").replace("  weekly:", "  night:"), encoding="utf-8")
-    drill_timers.schedule_drills(json_console, topology, folder)
+    timers.write_timers(json_console, topology, folder)
 
     assert set(units_of(topology)) == {"night.service", "night.timer", "two-weekly.timer"}
     assert f"disable --now govcloud-drill-{NAME}-weekly.timer\n" in stderr_of(json_console)

@@ -32,7 +32,8 @@ def test_report_agrees_in_all_formats_and_keeps_titles_inert(store, tmp_path, ca
     sheet, page = tmp_path / "bill.csv", tmp_path / "bill.html"
 
     assert (
-        run_usage("report", path, "--period", "2025-04", "--csv", sheet, "--html", page, "--json", "--lang", "zh") == 0
+        run_usage("report", path, "--period", "2025-04", "--output", sheet, "--output", page, "--json", "--lang", "zh")
+        == 0
     )
 
     document, html = json.loads(capsys.readouterr().out), page.read_text(encoding="utf-8")
@@ -72,7 +73,7 @@ def test_advice_without_measurements_is_unknown(store, tmp_path) -> None:
     patch = tmp_path / "old.patch"
     patch.write_text("old")
 
-    assert run_usage("advise", write_county(tmp_path), "--patch", patch, "--html", tmp_path / "page.html") == 6
+    assert run_usage("advise", write_county(tmp_path), "--output", patch, "--output", tmp_path / "page.html") == 6
     assert patch.read_text() == ""
 
 
@@ -108,7 +109,7 @@ def test_systemd_accepts_the_timer(tmp_path, minutes: str) -> None:
     """Its service takes one reading."""
     path = write_county(tmp_path)
 
-    assert run_usage("schedule", path, "--to", tmp_path, "--every", minutes) == 0
+    assert run_cli(cli.app, ["timers", str(path), "--output", str(tmp_path), "--every", minutes]) == 0
 
     subprocess.run(["systemd-analyze", "verify", tmp_path / "govcloud-usage-county.timer"], check=True, timeout=120)
     assert f"usage record {path}\n" in (tmp_path / "govcloud-usage-county.service").read_text()

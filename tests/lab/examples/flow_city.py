@@ -65,7 +65,7 @@ class FlowCity(ApplicationCity):
         """Check that a command is refused without a second person, and return the option with their approval."""
         plan, file = self.run(command, *options, "--json", expect=4).document["plan_sha256"], self.scratch / "approval"
         file.unlink(missing_ok=True)
-        self.run("drill approve", "--plan", plan, "--as", "li.na", "--key", self.approver_key, "--to", file)
+        self.run("approve", "--plan", plan, "--as", "li.na", "--key", self.approver_key, "--output", file)
         return "--approval", file
 
     @cached_property

@@ -38,7 +38,7 @@ def test_all_databases_fail_over_together_and_the_handbook_has_the_result(city, 
     with ExitStack() as stack:
         writes = [stack.enter_context(keep_writing(INSERT, partial(city.connect, one), pause_s=1)) for one in systems]
         report = city.run_drill("host-crash")
-    city.run("handbook", "--to", tmp_path)
+    city.run("handbook", "--output", tmp_path)
 
     gaps = [max(later - earlier for (_, earlier), (_, later) in pairwise(written)) for written in writes]
     print(f"{sum(map(len, writes))} writes; longest gap per system {min(gaps):.1f} to {max(gaps):.1f} s")

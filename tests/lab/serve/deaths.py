@@ -100,8 +100,8 @@ class Controller:
     def _sign(self, plan: str, who: str) -> Path:
         signed = self.people[who].with_name(f"{who}.approval")
         signed.unlink(missing_ok=True)
-        asked = ("--plan", plan, "--as", who, "--key", self.people[who], "--to", signed)
-        self.govcloud.run("drill", "approve", self.topology, *asked)
+        asked = ("--plan", plan, "--as", who, "--key", self.people[who], "--output", signed)
+        self.govcloud.run("approve", self.topology, *asked)
         return signed
 
 

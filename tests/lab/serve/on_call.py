@@ -63,11 +63,11 @@ class OnCallOperator:
         folder, words = self.topology.parent, list[str | Path]()
         for site, (who, key) in zip(off, cycle(self.people.items()), strict=False):
             word = folder / f"{site}.off"
-            self.govcloud.run("drill", "vouch", self.topology, "--site", site, "--as", who, "--key", key, "--to", word)
+            self.govcloud.run("vouch", self.topology, "--site", site, "--as", who, "--key", key, "--output", word)
             words += ["--vouched", word]
         who, key = next(iter(self.people.items()))
         signed = folder / f"{plan[:12]}.approval"
-        self.govcloud.run("drill", "approve", self.topology, "--plan", plan, "--as", who, "--key", key, "--to", signed)
+        self.govcloud.run("approve", self.topology, "--plan", plan, "--as", who, "--key", key, "--output", signed)
         return (*words, "--plan", plan, "--approval", signed, "--allow-data-loss")
 
 

@@ -105,7 +105,8 @@ class YearCity(DeployedCity):
 
     def run_timer(self) -> dict[str, Any]:
         """Run the command of the renewal's service with nothing but the variables of its unit."""
-        unit = Path(self.run("secrets schedule", "--to", self.folder / "timers", "--json").document["written"][0])
+        self.run("timers", "--output", self.folder / "timers")
+        (unit,) = self.folder.glob("timers/govcloud-secrets-*.service")
         lines = [line.partition("=") for line in unit.read_text(encoding="utf-8").splitlines()]
         words = [word for key, _, value in lines if key in {"Environment", "ExecStart"} for word in shlex.split(value)]
         line = ["env", "-i", "PATH=/usr/sbin:/usr/bin", *words, "--json"]

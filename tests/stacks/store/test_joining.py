@@ -38,7 +38,9 @@ def fake_cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Fake
 
 
 def join(tmp_path: Path, *more: str) -> int:
-    return run_cli(cli.app, ["join", f"file://{tmp_path / 'store'}", "--to", str(tmp_path / "wang"), "--json", *more])
+    return run_cli(
+        cli.app, ["join", f"file://{tmp_path / 'store'}", "--output", str(tmp_path / "wang"), "--json", *more]
+    )
 
 
 def test_join_downloads_state_and_topology(

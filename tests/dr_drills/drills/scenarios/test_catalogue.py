@@ -102,7 +102,7 @@ def test_scenario_resolves_and_plans_on_quanzhou(name: str, holder: str, site: s
 
 @pytest.mark.parametrize("name", sorted(ISSUED))
 def test_schedule_and_run_agree_on_approval(name: str) -> None:
-    """`drill schedule` asks for an approval exactly if the plan that `drill run` makes on a healthy cloud needs one."""
+    """`govcloud timers` asks for an approval exactly if the plan that `drill run` makes on a healthy cloud needs one."""
     resolved = written(name)
     steps = predict_steps(resolved, {"citizen-db": healthy()})
     drill = Drill(scenario=name, level=resolved.level)
