@@ -17,7 +17,9 @@ from topology.model import Cloud, Drill
 from topology.planning.plan import RULES_BY_PLAN_KIND
 from topology.planning.steps import PlanKind, RequiredApproval, StepAction
 
-UNIT_HEADER = "# Written by `govcloud drill schedule`; change the topology, not this file.\n"
+_HEADER_END = "; change the topology, not this file.\n"
+"""Identifies a drill's unit, whichever release wrote it."""
+UNIT_HEADER = f"# Written by `govcloud timers`{_HEADER_END}"
 DRILL_TIMEOUT = "12h"
 """When systemd stops a drill that hangs. A timer does not fire while its service runs, so there must be a limit."""
 EXPIRY_CALENDAR = "*:0/15"
@@ -74,11 +76,11 @@ def render_drill_units(
 
 
 def is_drill_unit_of(cloud: Cloud, text: str) -> bool:
-    """Return whether `drill schedule` wrote a systemd unit for this cloud, judging by the unit file's text.
+    """Return whether a systemd unit belongs to a drill of this cloud, judging by the unit file's text.
 
     The file name is not enough, because the names of two clouds' units can look alike.
     """
-    return text.startswith(UNIT_HEADER) and bool(re.search(rf"^Description=.* of {cloud.name}$", text, re.MULTILINE))
+    return _HEADER_END in text and bool(re.search(rf"^Description=.* of {cloud.name}$", text, re.MULTILINE))
 
 
 def _has_test_failovers(cloud: Cloud) -> bool:

@@ -104,14 +104,16 @@ def test_tool_called_from_any_folder_validates_its_example(tool: Path, tmp_path:
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize("options", [(), ("-P",)])
-def test_module_run_ignores_code_in_the_current_folder(tool: Path, tmp_path: Path, options: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("search_path", ["", "."])
+@pytest.mark.parametrize("line", ["govcloud", "python -m govcloud", "python -P -m govcloud"])
+def test_tool_ignores_code_in_the_current_folder(tool: Path, tmp_path: Path, line: str, search_path: str) -> None:
     """A user's files may have the names of govcloud's packages, or of its libraries."""
     for name in ("cli.py", "commands/__init__.py", "topology/__init__.py", "typer.py"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(f"raise SystemExit('ran {name}')", encoding="utf-8")
 
-    assert "validate" in run(tool / "python", *options, "-m", "govcloud", "--help", cwd=tmp_path)
+    program, *arguments = line.split()
+    assert "validate" in run(tool / program, *arguments, "--help", cwd=tmp_path, PYTHONPATH=search_path)
 
 
 def test_module_run_in_a_checkout_uses_that_checkout(tool: Path, tmp_path: Path) -> None:
