@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
+from json import detect_encoding
 from pathlib import Path
 
 from topology.addressing.ledger import ledger_path
 from topology.language.source import MAX_FILE_BYTES, is_topology_file, read_head, walk_topology_files
 from topology.model import Cloud
 
-_TOP_LEVEL_KEY = re.compile(r"""^\ufeff?\{?["']?(\w+)["']? *:""", re.MULTILINE)
+_TOP_LEVEL_KEY = re.compile(r"""^\{?["']?(\w+)["']? *:""", re.MULTILINE)
 _PART_KEYS = Cloud.model_fields.keys() - {"title"}  # Scenario files have a title too.
 _COMMON_KEYS = {"services", "images", "management", "rules", "templates", "links"}
 """The keys that Compose, Kustomize, Spring Boot, Kubernetes and others have too."""
@@ -53,4 +54,5 @@ def _is_part(file: Path) -> bool:
 
 
 def _read_text(file: Path) -> str:
-    return read_head(file, MAX_FILE_BYTES).decode(errors="replace").replace("\r", "\n")
+    content = read_head(file, MAX_FILE_BYTES)
+    return content.decode(detect_encoding(content), "replace").replace("\r", "\n")

@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from hmac import compare_digest
 from ipaddress import IPv4Address, IPv6Address, ip_address
+from json import detect_encoding
 from pathlib import Path
 
 from govcloud.errors import InputInvalid, OutsideFailed, WrongUsage
@@ -90,7 +91,8 @@ def check_access_options(
 
 
 def _read_token(file: Path) -> str:
-    token = file.read_text(encoding="utf-8-sig", errors="replace").strip()
+    content = file.read_bytes()
+    token = content.decode(detect_encoding(content), "replace").strip()
     if len(token) < MIN_TOKEN_LENGTH or not (token.isascii() and token.isprintable()):
         raise InputInvalid(
             Text(

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 import zlib
+from json import detect_encoding
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.http_client import MAX_RESPONSE_BYTES
+from playbooks.host.decoding import decode_utf8_or_gbk
 
-_BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
 _CHARSET = re.compile(r"""(?:charset|<\?xml[^>]*encoding) ?= ?["']?([\w-]+)""", re.IGNORECASE)
 _ENCODINGS = {
     **{name: name for name in ("utf-8", "utf-16le", "utf-16be", "big5")},
@@ -25,18 +25,11 @@ def decode_body(body: bytes, content_type: str, content_encoding: str) -> str:
     """Return a response's text, given its two headers. Raises NoAnswer if it cannot be decompressed."""
     for coding in reversed(content_encoding.lower().replace(",", " ").split()):
         body = body if coding in {"identity", "none", "utf-8"} or not body else _decompress(body, coding)
-    declared = (
-        *(encoding for mark, encoding in _BYTE_ORDER_MARKS.items() if body.startswith(mark)),
-        *(_ENCODINGS.get(name.lower()) for name in _CHARSET.findall(content_type)[:1]),
-        *(_ENCODINGS.get(name.lower()) for name in _CHARSET.findall(body[:_DECLARATION_BYTES].decode("latin-1"))[:1]),
-    )
-    # A wrong declaration is common, so the first encoding that fits is used.
-    for encoding in (*filter(None, declared), "utf-8", "gb18030"):
-        try:
-            return body.decode(encoding)
-        except UnicodeDecodeError:
-            continue
-    return body.decode(next(filter(None, declared), "utf-8"), errors="replace")
+    # Only a BOM counts, because a downloaded file may start like UTF-16 text.
+    marked = {detect_encoding(body)} & {"utf-8-sig", "utf-16"}
+    labels = _CHARSET.findall(content_type)[:1] + _CHARSET.findall(body[:_DECLARATION_BYTES].decode("latin-1"))[:1]
+    declared = filter(None, (_ENCODINGS.get(label.lower()) for label in labels))
+    return decode_utf8_or_gbk(body, (*marked, *declared), "replace")
 
 
 def _decompress(body: bytes, coding: str) -> bytes:

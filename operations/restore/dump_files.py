@@ -12,8 +12,8 @@ import time
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from itertools import islice
+from json import detect_encoding
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
@@ -21,6 +21,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text, make_printable
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress
 from operations.restore.service import NoteCallback, RestoreService
+from playbooks.host.decoding import decode_utf8_or_gbk
 from topology.derived.applications import list_needs_of_service
 from topology.derived.size_limits import compute_size_limit_gb
 
@@ -77,9 +78,8 @@ def find_size_limit(service: RestoreService, database: str) -> int:
 
 def decode_head(content: bytes) -> str:
     """Return the beginning of a file as text that is good enough to recognise it."""
-    return content[:HEAD_BYTES].decode(
-        "utf-16" if content[:2] in {b"\xff\xfe", b"\xfe\xff"} else "utf-8-sig", "replace"
-    )
+    # As on the hosts, a dump is UTF-16 only if a BOM declares it.
+    return content[:HEAD_BYTES].decode("utf-16" if detect_encoding(content) == "utf-16" else "utf-8-sig", "replace")
 
 
 class _PeekedStream:
@@ -245,7 +245,5 @@ class DumpFile:
 
 def _decode_zip_name(entry: zipfile.ZipInfo) -> str:
     """Return a member's name. Without declaring it, macOS writes UTF-8, and Chinese Windows writes GBK."""
-    for encoding in () if entry.flag_bits & 0x800 else ("utf-8", "gbk"):
-        with suppress(UnicodeError):
-            return entry.filename.encode("cp437").decode(encoding)
-    return entry.filename
+    is_declared = entry.flag_bits & 0x800
+    return entry.filename if is_declared else decode_utf8_or_gbk(entry.filename.encode("cp437"), errors="replace")

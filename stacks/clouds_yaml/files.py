@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from json import detect_encoding
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +18,7 @@ import yaml
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from topology.language.decoding import detect_encoding
+from topology.language.decoding import NOT_UTF8, SAVE_AS_UTF8
 
 KeyPath = tuple[str, ...]
 INVALID_FILE_CODE = "clouds-yaml-invalid"
@@ -31,6 +32,7 @@ _LAYOUT_FIX = Text(
 )
 _SPECIAL_VALUE = Text("a value has a character that is special in YAML", "某个值含有 YAML 的特殊字符")
 _SYNTAX_CAUSES = (
+    ("undecodable", NOT_UTF8, SAVE_AS_UTF8),
     (r"'\\t'", Text("the line has a tab", "该行含有制表符"), Text("use spaces instead", "请改用空格")),
     (
         "single document",
@@ -96,6 +98,7 @@ def read_config_file(path: Path) -> ConfigFile:
         ) from error
     file = ConfigFile(path)
     try:
+        _require_decoded_values(text)
         root = yaml.compose(text, yaml.SafeLoader)
         data = None if root is None else _convert_node(root, (), file)
     except yaml.YAMLError as error:
@@ -117,16 +120,18 @@ def read_config_file(path: Path) -> ConfigFile:
 
 
 def _decode(content: bytes) -> str:
-    """Decode a config file as UTF-8, UTF-16 or GBK; editors on Chinese Windows write the last two."""
-    mark, encoding = detect_encoding(content)
-    try:
-        text = content[len(mark) :].decode(encoding)
-    except UnicodeDecodeError:
-        text = content[len(mark) :].decode("gb18030", "replace")
+    text = content.decode(detect_encoding(content), "replace")
     # Text pasted from a web page has no-break or full-width spaces. In a value, they may be meant.
     text = _BEFORE_VALUE.sub(lambda start: re.sub("[\u00a0\u3000]", " ", start.group()), text)
     # JSON may be indented with tabs, which YAML forbids. A tab inside a JSON string is always escaped.
     return text.replace("\t", " ") if text.lstrip().startswith("{") else text
+
+
+def _require_decoded_values(text: str) -> None:
+    """Refuse a file with undecodable bytes, such as GBK, unless everything outside its comments is ASCII."""
+    for token in yaml.scan(text, yaml.SafeLoader) if "\ufffd" in text else ():
+        if isinstance(token, yaml.ScalarToken) and not token.value.isascii():
+            raise yaml.MarkedYAMLError(problem="undecodable value", problem_mark=token.start_mark)
 
 
 def _convert_node(node: yaml.Node, keys: KeyPath, file: ConfigFile) -> Any:

@@ -8,6 +8,7 @@ import ssl
 from collections.abc import Mapping
 from configparser import ConfigParser, Error
 from dataclasses import dataclass, field
+from json import detect_encoding
 from pathlib import Path
 from urllib.parse import SplitResult, parse_qsl, unquote, urlsplit
 
@@ -176,9 +177,11 @@ def _read_credentials(where: str, profile: str, environ: Mapping[str, str]) -> S
     if profile or not all(values[:2]):
         parser = ConfigParser(interpolation=None)
         try:
-            parser.read(file, encoding="utf-8-sig")
+            content = file.read_bytes()
+            # Undecodable bytes do no harm in a comment. In a key they are not printable, so the key is refused below.
+            parser.read_file(content.decode(detect_encoding(content), "surrogateescape").splitlines())
             values = [parser[profile or "default"].get(name, "") for name in _CREDENTIAL_NAMES]
-        except (Error, KeyError, UnicodeDecodeError):
+        except (OSError, Error, KeyError, UnicodeDecodeError):
             values = ["", "", ""]
     if not all(values[:2]) or not all(value.isprintable() for value in values):
         raise InputInvalid(

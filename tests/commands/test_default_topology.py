@@ -119,6 +119,13 @@ def test_folder_topology_is_chosen_whole(run: Run, evidence: str) -> None:
     assert find_topologies(ROOT / "topology/zhejiang") == [ROOT / "topology/zhejiang"]
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "gbk"])
+def test_part_saved_on_windows_is_not_overlooked(run: Run, encoding: str) -> None:
+    """Deploying the main file alone would delete the part's servers."""
+    Path("health/part.yaml").write_bytes("departments: {}  # 部门\r\n".encode(encoding))
+    assert run("heal") == "."
+
+
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

@@ -9,6 +9,7 @@ import stat
 from collections.abc import Iterator
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from json import detect_encoding
 from pathlib import Path, PurePosixPath
 
 from govcloud.errors import InputInvalid
@@ -161,7 +162,7 @@ def _read_file(root: Path, source: Path, limit: int) -> ProgramFile:
 def _convert_windows_text(content: bytes, *, is_text: bool) -> bytes:
     """Return a script or configuration file without a BOM and with Unix line ends, and any other file unchanged."""
     text = content.removeprefix(codecs.BOM_UTF8)
-    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+    if detect_encoding(content) == "utf-16":  # Only with a BOM, because a random key may start like UTF-16 text.
         try:
             text = content.decode("utf-16").encode()
         except UnicodeError:

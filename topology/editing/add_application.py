@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import date
 from functools import reduce
+from json import detect_encoding
 from pathlib import Path
 from typing import Any
 
@@ -38,7 +39,6 @@ from topology.editing.application_folder import (
 )
 from topology.editing.fit import ResourceUse, list_resource_use
 from topology.editing.yaml_text import insert_entry, render_flow
-from topology.language.decoding import detect_encoding
 from topology.language.source import TopologyFile, read_sources
 from topology.language.suggestions import suggest_value
 from topology.load import Reading, cloud_of, parse_sources
@@ -215,10 +215,10 @@ def _edit_source(
     """Return the topology file that defines the department, with the application added and the encoding preserved."""
     name = before.places.key(("departments", request.department)).file
     source = next(one for one in sources if one.name == name)
-    mark, encoding = detect_encoding(source.content)
-    text = source.content[len(mark) :].decode(encoding)
+    encoding = detect_encoding(source.content)
+    text = source.content.decode(encoding)
     text = insert_entry(text, ("departments", request.department, "applications", request.name), entry, lines)
-    return replace(source, content=mark + text.encode(encoding))
+    return replace(source, content=text.encode(encoding))
 
 
 def _require_only_entry_added(

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from io import BytesIO
 from itertools import count
+from json import detect_encoding
 from pathlib import Path as FilePath
 from typing import Any
 
@@ -15,7 +16,6 @@ from govcloud.errors import GateRefused
 from govcloud.text import Text
 from topology.diagnostics.rules import Path
 from topology.editing.yaml_text import insert_entry, replace_value
-from topology.language.decoding import detect_encoding
 from topology.language.source import TopologyFile, read_sources
 from topology.load import Reading, cloud_of, parse_sources
 from topology.model import FlavorSize
@@ -39,9 +39,9 @@ def build_resize_patch(path: FilePath, sizes: Mapping[Path, FlavorSize]) -> byte
     before, edited = parse_sources(path, sources), {one.name: one for one in sources}
     for beside, key, value, is_new in _list_edits(before, sizes):
         file = edited[before.places.key(beside).file]
-        mark, encoding = detect_encoding(file.content)
-        text = (insert_entry if is_new else replace_value)(file.content[len(mark) :].decode(encoding), key, value)
-        edited[file.name] = replace(file, content=mark + text.encode(encoding))
+        encoding = detect_encoding(file.content)
+        text = (insert_entry if is_new else replace_value)(file.content.decode(encoding), key, value)
+        edited[file.name] = replace(file, content=text.encode(encoding))
     after = parse_sources(path, list(edited.values())).cloud
     expected = [
         one._replace(flavor=sizes.get(one.path, one.flavor)) for one in ReviewContext(cloud_of(before)).server_sets

@@ -2,51 +2,34 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from itertools import islice
+from json import detect_encoding
 
 from govcloud.text import Text
 from topology.diagnostics.findings import Finding, Place
 from topology.language import text_rules
 
+NOT_UTF8 = Text("this file is not UTF-8 text; it may be GBK (ANSI)", "该文件不是 UTF-8 文本，可能是 GBK（ANSI）编码")
+SAVE_AS_UTF8 = Text("save the file as UTF-8 in your editor", "请在编辑器中另存为 UTF-8")
 MAX_INVISIBLE_FINDINGS = 20
 INVISIBLE_CHARACTERS = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\uffff]"
 )
-# UTF-32 comes before UTF-16 because its little-endian BOM starts with the same bytes.
-_BOMS = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF32_LE, "utf-32-le"),
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
-_UTF16_WITHOUT_BOM = (
-    (re.compile(b"[^\\0]\\0[^\\0]\\0"), "utf-16-le"),
-    (re.compile(b"\\0[^\\0]\\0[^\\0]"), "utf-16-be"),
-)
 _CONFLICT = re.compile("^<<<<<<< ", re.MULTILINE)
 # Special spaces pasted from word processors or web pages. Each becomes one plain space, so columns stay correct.
 _SPACES = re.compile("[\u00a0\u2000-\u200a\u202f\u205f]|(?<=[:,{\\[])\u3000")
-_CHINESE = re.compile("[\u4e00-\u9fff]")
-
-
-def detect_encoding(content: bytes) -> tuple[bytes, str]:
-    """Return a file's byte order mark, which may be empty, and the encoding of the bytes after it."""
-    unmarked = next((name for start, name in _UTF16_WITHOUT_BOM if start.match(content)), "utf-8")
-    return next(((mark, name) for mark, name in _BOMS if content.startswith(mark)), (b"", unmarked))
 
 
 def decode(file: str, content: bytes) -> tuple[str, tuple[Finding, ...]]:
     """Return a file's text and any findings: the first undecodable byte, invisible characters or a merge conflict."""
-    mark, encoding = detect_encoding(content)
-    body = content[len(mark) :]
+    # YAML and JSON have the same rule: UTF-8, unless a byte order mark or leading null bytes mean UTF-16 or UTF-32.
+    encoding = detect_encoding(content)
     try:
-        text = body.decode(encoding)
+        text = content.decode(encoding)
     except UnicodeDecodeError as error:
-        before = body[: error.start].decode(encoding, "replace")
-        return "", (text_rules.NOT_UTF8.make_finding(_place_after(file, before), (), *_describe_wrong_encoding(body)),)
+        place = _place_after(file, error.object[: error.start].decode(encoding, "replace"))
+        return "", (text_rules.NOT_UTF8.make_finding(place, (), NOT_UTF8, SAVE_AS_UTF8),)
     hidden = islice(INVISIBLE_CHARACTERS.finditer(text), MAX_INVISIBLE_FINDINGS)
     found = tuple(
         text_rules.INVISIBLE_CHARACTER.make_finding(
@@ -74,18 +57,6 @@ def describe_invisible(character: str) -> tuple[Text, Text]:
     return what, Text(
         "delete the character; a value must be one line of visible characters", "请删除；值须为单行可见文本"
     )
-
-
-def _describe_wrong_encoding(content: bytes) -> tuple[Text, Text]:
-    """Return the message and the fix for content that is not UTF-8, naming GBK if it looks like that."""
-    fix = Text("save the file as UTF-8 in your editor", "请在编辑器中另存为 UTF-8")
-    try:
-        chinese = _CHINESE.search(content.decode("gb18030"))
-    except UnicodeDecodeError:
-        chinese = None
-    if chinese:
-        return Text("this file is GBK (GB 18030) text, not UTF-8", "该文件是 GBK（GB 18030）文本，而非 UTF-8"), fix
-    return Text("this file is not UTF-8 text", "该文件不是 UTF-8 文本"), fix
 
 
 def _place_after(file: str, before: str) -> Place:

@@ -14,12 +14,12 @@ import unicodedata
 import zipfile
 import zlib
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import IO
 
 from playbooks.host.applications.reporting import report_progress
+from playbooks.host.decoding import decode_utf8_or_gbk
 
 PROGRESS_ENTRIES = 200
 MAX_SCRIPT_BYTES = 1 << 20
@@ -110,11 +110,10 @@ def _repair_script(path: Path) -> None:
 
 
 def _decode_name(raw: bytes) -> str:
-    """Decode a name whose encoding the archive does not declare. Chinese Windows uses GBK, a subset of GB 18030."""
-    for encoding in ("utf-8", "gb18030"):
-        with suppress(UnicodeDecodeError):
-            return raw.decode(encoding)
-    raise ArchiveRefused(f"the name of its entry {raw!r} is neither UTF-8 nor GBK")
+    try:
+        return decode_utf8_or_gbk(raw)
+    except UnicodeDecodeError:
+        raise ArchiveRefused(f"the name of its entry {raw!r} is neither UTF-8 nor GBK") from None
 
 
 def _read_entries(archive: Path) -> Iterator[ArchiveEntry]:

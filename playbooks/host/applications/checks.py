@@ -15,6 +15,7 @@ from playbooks.host.applications.proxy import ProxyControl, backend_name
 from playbooks.host.applications.records import TIMEOUT_S, DatabaseUnavailable
 from playbooks.host.applications.settings import LOOPBACK, Instance, Need, Settings, create_unverified_context
 from playbooks.host.applications.stated_errors import find_stated_error, parse_object
+from playbooks.host.decoding import decode_utf8_or_gbk
 
 HEALTHY_INTERVAL_S, UNHEALTHY_INTERVAL_S = 2.0, 0.5
 TOLERATED_FAILURES = 1
@@ -46,16 +47,9 @@ def find_readiness_problem(instance: Instance) -> str:
     except (OSError, http.client.HTTPException):
         return f"port {instance.port} gave no valid response within {instance.ready_timeout} s (`probe.timeout`)"
     answer = f"{instance.ready_path} answers with status {response.status}"
-    if error := find_stated_error(parse_object(_decode_body(body))):
+    if error := find_stated_error(parse_object(decode_utf8_or_gbk(body, errors="replace"))):
         return f"{answer} and `{error}` in the body"
     return "" if 200 <= response.status < 300 else answer
-
-
-def _decode_body(body: bytes) -> str:
-    try:
-        return body.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        return body.decode("gb18030", errors="replace")
 
 
 def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:

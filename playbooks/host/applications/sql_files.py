@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import codecs
 import time
 from collections.abc import Sequence
 from contextlib import suppress
 from hashlib import sha256
+from json import detect_encoding
 from math import ceil
 from pathlib import Path, PurePosixPath
 
@@ -103,9 +103,9 @@ def _read_script(path: Path) -> str:
         raise InstallFailed("sql", f"{path} has more than {MAX_BYTES >> 20} MiB. Load it with `govcloud app load`.")
     content = path.read_bytes()
     try:
-        text = content.decode("utf-16" if content[:2] in {codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE} else "utf-8-sig")
+        text = content.decode(detect_encoding(content))
     except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
+        line = error.object.count(b"\n", 0, error.start) + 1
         raise InstallFailed("sql", f"{path}, line {line}: this is not UTF-8. Convert the file with iconv.") from None
     if "\0" in text:  # libpq would ignore the rest of the file
         raise InstallFailed("sql", f"{path} is not a text file. Load a dump with `govcloud app load`.")

@@ -21,7 +21,7 @@ TOKEN = "0123456789abcdef:x"
         ("::", None, True, "dashboard-unprotected"),
         ("127.0.0.1:80", None, False, "dashboard-address-invalid"),
         ("127.0.0.1", b"\n", False, "dashboard-token-invalid"),
-        ("127.0.0.1", TOKEN.encode("utf-16"), False, "dashboard-token-invalid"),
+        ("127.0.0.1", f"{TOKEN}令牌".encode("gbk"), False, "dashboard-token-invalid"),
         ("127.0.0.1", TOKEN.encode(), True, "dashboard-certificate-invalid"),
     ],
 )
@@ -44,9 +44,10 @@ def test_each_start_generates_a_token_that_every_path_needs():
     assert [path for path in paths if access.admits(path, "")] == paths[:2]
 
 
-def test_only_the_whole_token_is_admitted(tmp_path):
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_only_the_whole_token_is_admitted(tmp_path, encoding):
     """Its file was saved on Windows."""
-    (file := tmp_path / "token").write_bytes(f"{TOKEN}\r\n".encode("utf-8-sig"))
+    (file := tmp_path / "token").write_bytes(f"{TOKEN}\r\n".encode(encoding))
     access = check_access_options("::1", 0, file, None, None)
     logins = [f"Basic {b64encode(one.encode()).decode()}" for one in (f"值班:{TOKEN}", f"a:{TOKEN[:-1]}", "a:")]
 

@@ -122,6 +122,18 @@ def test_other_spelling_gives_the_same_login(clouds: Path, content: bytes) -> No
     }
 
 
+@pytest.mark.parametrize("password", ["密码", "模式"])
+def test_gbk_value_is_refused_at_its_line(clouds: Path, password: str) -> None:
+    """In GBK, 模式 is also valid UTF-8, and only the comment shows that the file is not."""
+    clouds.write_bytes(f"{VALID.replace(SECRET, password)}# 生产中心\n".encode("gbk"))
+
+    with pytest.raises(InputInvalid) as caught:
+        load_region("east")
+
+    assert caught.value.where == f"{clouds}:{VALID.partition(SECRET)[0].count(chr(10)) + 1}"
+    assert "GBK" in caught.value.say("en")
+
+
 @pytest.mark.parametrize("password", ["0123", "1_000", "1.10", "12:30", "yes", "2026-01-01", "a{b}%c", "密码"])
 def test_password_reaches_keystone_as_written(clouds: Path, site: FakeSite, password: str) -> None:
     """YAML would turn these into numbers, booleans or dates."""
