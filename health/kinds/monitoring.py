@@ -9,11 +9,11 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
-from govcloud.parallel import NoAnswer, Unknown
+from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, known_or_none, probe_failure
 from health.probes.exporter import parse_samples
-from health.probes.http_client import HttpResponse, ProbeClient
+from health.probes.http_client import ProbeClient
 from health.readings import Readings
 from health.service_checks import HealthRule, ProbeCall, RuleGroup, ServiceChecks, probe_hosts_running
 from health.smoke_tests.context import SmokeTestContext
@@ -38,7 +38,7 @@ TEST_ALERT_ANNOTATIONS = {
 
 def query_prometheus(web: ProbeClient, address: str, expression: str) -> tuple[Labels, ...]:
     """Return the labels of each series that a PromQL expression yields now. Raises NoAnswer."""
-    response = _require_ok(web.get(f"https://{address}:{PROMETHEUS}/api/v1/query?{urlencode({'query': expression})}"))
+    response = web.get(f"https://{address}:{PROMETHEUS}/api/v1/query?{urlencode({'query': expression})}").require_ok()
     return tuple(series["metric"] for series in response.parse_json()["data"]["result"])
 
 
@@ -50,16 +50,7 @@ def read_alerts(web: ProbeClient, address: str) -> tuple[Labels, ...]:
 def read_heartbeat(web: ProbeClient, address: str) -> bool:
     """Return whether an Alertmanager is receiving the heartbeat alert. Raises NoAnswer."""
     url = f"https://{address}:{ALERTMANAGER}/api/v2/alerts?filter=alertname%3D{HEARTBEAT}"
-    return bool(_require_ok(web.get(url)).parse_json())
-
-
-def _require_ok(response: HttpResponse) -> HttpResponse:
-    if response.status != 200:
-        raise NoAnswer(
-            Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
-            code="probe-http-error",
-        )
-    return response
+    return bool(web.get(url).require_ok().parse_json())
 
 
 @dataclass(frozen=True)
@@ -177,7 +168,7 @@ def _list_log_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
 
 
 def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text:
-    samples = list(parse_samples(_require_ok(web.get(f"http://{server.address}:{NODE}/metrics")).body.decode()))
+    samples = list(parse_samples(web.get(f"http://{server.address}:{NODE}/metrics").require_ok().body.decode()))
     since = next(value for name, _, value in samples if name == "node_time_seconds") - MAX_LOG_AGE_S
     recent = {labels["host"] for name, labels, at in samples if name == "govcloud_log_timestamp_seconds" and at > since}
     if missing := ", ".join(sorted(hosts - recent)):
@@ -207,7 +198,7 @@ class _WebhookTest:
         if self.before is None:
             labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.monitoring.cloud}
             alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": TEST_ALERT_ANNOTATIONS}
-            _require_ok(self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]))
+            self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]).require_ok()
             self.before = delivered
         url = first.monitoring.webhook
         if delivered <= self.before:
@@ -216,7 +207,7 @@ class _WebhookTest:
 
     def _count_delivered(self, host: Host) -> float:
         signs = {"alertmanager_notification_requests_total": 1, "alertmanager_notification_requests_failed_total": -1}
-        response = _require_ok(self.web.get(f"https://{host.address}:{ALERTMANAGER}/metrics"))
+        response = self.web.get(f"https://{host.address}:{ALERTMANAGER}/metrics").require_ok()
         return sum(signs[name] * value for name, _, value in parse_samples(response.body.decode(), "|".join(signs)))
 
 

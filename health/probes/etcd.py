@@ -55,12 +55,7 @@ def read_etcd(web: ProbeClient, address: str) -> EtcdReading:
 
 def read_quota(web: ProbeClient, address: str) -> float | None:
     """Return an etcd member's storage quota in bytes, or None if it has no limit. Raises NoAnswer."""
-    response = web.get(f"https://{address}:{PORT}/metrics")
-    if response.status != 200:
-        raise NoAnswer(
-            Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
-            code="probe-http-error",
-        )
+    response = web.get(f"https://{address}:{PORT}/metrics").require_ok()
     samples = parse_samples(response.body.decode(errors="replace"), "etcd_server_quota_backend_bytes")
     return next((value for _, _, value in samples), None) or None
 

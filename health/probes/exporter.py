@@ -130,12 +130,7 @@ class HostReading:
 def read_host(web: ProbeClient, address: str) -> HostReading:
     """Fetch and parse the node exporter metrics at an address. Raises NoAnswer."""
     started = time.time()
-    response = web.get(f"http://{address}:{PORT}/metrics")
-    if response.status != 200:
-        raise NoAnswer(
-            Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
-            code="probe-http-error",
-        )
+    response = web.get(f"http://{address}:{PORT}/metrics").require_ok()
     return parse_host_metrics(response.body.decode(errors="replace"), time.time(), started)
 
 

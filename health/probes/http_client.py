@@ -35,6 +35,13 @@ class HttpResponse:
     status: int
     body: bytes
 
+    def require_ok(self) -> HttpResponse:
+        """Return this response. Raises NoAnswer unless its status is 200."""
+        if self.status != 200:
+            what = Text(f"request failed with HTTP {self.status}", f"请求失败（HTTP {self.status}）")
+            raise NoAnswer(what, code="probe-http-error")
+        return self
+
     def parse_json(self) -> Any:
         """Parse the body as JSON. Raises NoAnswer if it is not valid JSON."""
         try:

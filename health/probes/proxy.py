@@ -23,12 +23,7 @@ class ProxyReading:
 
 def read_proxy(web: ProbeClient, address: str) -> ProxyReading:
     """Return the backend status of the HAProxy at an address. Raises NoAnswer."""
-    response = web.get(f"http://{address}:{PORT}/;csv")
-    if response.status != 200:
-        raise NoAnswer(
-            Text(f"request failed with HTTP {response.status}", f"请求失败（HTTP {response.status}）"),
-            code="probe-http-error",
-        )
+    response = web.get(f"http://{address}:{PORT}/;csv").require_ok()
     return parse_proxy_stats(response.body.decode(errors="replace"))
 
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from playbooks.host.files import replace_text
+from playbooks.host.metrics import format_sample
 
 METRICS_SECONDS = 5.0
 CHECK_SECONDS = 1.0
@@ -125,9 +126,10 @@ def find_stall(probes: Sequence[Probe]) -> Stall | None:
 
 
 def format_stall_metrics(component: str, stall: Stall | None) -> str:
-    text = f'govcloud_stall_watch_timestamp_seconds{{component="{component}"}} {time.time():.0f}\n'
+    text = format_sample("govcloud_stall_watch_timestamp_seconds", round(time.time()), component=component)
     if stall:
-        text += f'govcloud_write_stalled_seconds{{component="{component}",cause="{stall.cause}"}} {stall.seconds:.0f}\n'
+        seconds = round(stall.seconds)
+        text += format_sample("govcloud_write_stalled_seconds", seconds, component=component, cause=stall.cause)
     return text
 
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
 from dr_drills.evidence.report.bounds import find_longest_outage, summarize_outages
 from dr_drills.evidence.report.history import read_drill_reports, read_rehearsal_reports
 from govcloud.home import StateDirectory
+from playbooks.host.metrics import format_header, format_sample
 
 Report = Mapping[str, Any]
 MetricReaders = Mapping[str, Callable[[Report], float | None]]
@@ -41,40 +41,37 @@ def render_report_metrics(home: StateDirectory) -> str:
     # Use the label `database`, because Prometheus already adds `service` to every target.
     rehearsals = ({**report, "database": report["service"]} for report in read_rehearsal_reports(home))
     reports = [report for report in read_drill_reports(home) if "incident" not in report]
-    drills = (*render_metric_lines("drill", "scenario", DRILL_METRICS, reports), *_render_application_lines(reports))
-    return "".join((*drills, *render_metric_lines("restore_rehearsal", "database", REHEARSAL_METRICS, rehearsals)))
+    drills, databases = _select_latest(reports, "scenario"), _select_latest(rehearsals, "database")
+    applications = [
+        ({"scenario": scenario, "application": entry["name"]}, entry)
+        for scenario, report in drills.items()
+        for entry in report.get("applications") or ()
+    ]
+    lines = (
+        *_list_lines("drill", DRILL_METRICS, [({"scenario": name}, one) for name, one in drills.items()]),
+        *(_list_lines("drill_application", APPLICATION_METRICS, applications) if applications else ()),
+        *_list_lines(
+            "restore_rehearsal", REHEARSAL_METRICS, [({"database": name}, one) for name, one in databases.items()]
+        ),
+    )
+    return "".join(lines)
 
 
-def render_metric_lines(prefix: str, label: str, metrics: MetricReaders, reports: Iterable[Report]) -> Iterator[str]:
-    """Yield Prometheus lines for the latest finished run of each scenario or database (whichever `label` names).
-
-    Values that a run did not measure are omitted.
-    """
-    last = _select_latest(reports, label)
+def _list_lines(
+    prefix: str, metrics: MetricReaders, labelled: Sequence[tuple[dict[str, str], Report]]
+) -> Iterator[str]:
+    """Yield each metric for each report with its labels. Values that a run did not measure are omitted."""
     for name, read in metrics.items():
-        yield f"# TYPE govcloud_{prefix}_{name} gauge\n"
-        for key, report in last.items():
+        yield format_header(f"govcloud_{prefix}_{name}")
+        for labels, report in labelled:
             if (value := read(report)) is not None:
-                yield f"govcloud_{prefix}_{name}{{{label}={json.dumps(key, ensure_ascii=False)}}} {value}\n"
+                yield format_sample(f"govcloud_{prefix}_{name}", value, **labels)
 
 
 def _select_latest(reports: Iterable[Report], label: str) -> dict[str, Report]:
+    """Return the latest finished run of each scenario or database, whichever `label` names."""
     ended = sorted((one for one in reports if one.get("ended") and one.get(label)), key=lambda one: str(one["ended"]))
     return {one[label]: one for one in ended}
-
-
-def _render_application_lines(reports: Iterable[Report]) -> Iterator[str]:
-    """Yield Prometheus lines for each application in the latest finished drill of each scenario."""
-    entries = {
-        f"scenario={json.dumps(scenario, ensure_ascii=False)},application={json.dumps(entry['name'])}": entry
-        for scenario, report in _select_latest(reports, "scenario").items()
-        for entry in report.get("applications") or ()
-    }
-    for name, read in APPLICATION_METRICS.items() if entries else ():
-        yield f"# TYPE govcloud_drill_application_{name} gauge\n"
-        for labels, entry in entries.items():
-            if (value := read(entry)) is not None:
-                yield f"govcloud_drill_application_{name}{{{labels}}} {value}\n"
 
 
 def _read_lost(entry: Report, part: str) -> int | None:

@@ -17,6 +17,7 @@ from threading import Lock, Thread
 
 from playbooks.host.backup.backup_archive import BATCH
 from playbooks.host.files import replace_file, replace_text
+from playbooks.host.metrics import format_header, format_sample
 from playbooks.host.paths import ARCHIVE_QUEUE
 from playbooks.host.wal_names import SEGMENT_BYTES, parse_forks, parse_segment
 
@@ -28,16 +29,12 @@ CONFLICT = 45
 """pgBackRest's exit code when the repository already has a WAL file of that name with different content."""
 MIN_LIMIT_BYTES = 256 << 20
 BATCH_SECONDS = 600
-HELP = """\
-# HELP govcloud_archive_queue_bytes Bytes of WAL queued for a backup repository.
-# TYPE govcloud_archive_queue_bytes gauge
-# HELP govcloud_archive_queue_oldest_timestamp_seconds Everything queued before this time has left the queue.
-# TYPE govcloud_archive_queue_oldest_timestamp_seconds gauge
-# HELP govcloud_archive_lost_files_total WAL files that were dropped from a full queue, or refused as conflicting.
-# TYPE govcloud_archive_lost_files_total counter
-# HELP govcloud_archive_lost_timestamp_seconds When a WAL file was last lost; 0 for never.
-# TYPE govcloud_archive_lost_timestamp_seconds gauge
-"""
+HEADERS = (
+    format_header("govcloud_archive_queue_bytes", "Bytes of WAL queued for a backup repository."),
+    format_header("govcloud_archive_queue_oldest_timestamp_seconds", "All WAL queued before this time has left."),
+    format_header("govcloud_archive_lost_files_total", "WAL files dropped, or refused as conflicting.", "counter"),
+    format_header("govcloud_archive_lost_timestamp_seconds", "When a WAL file was last lost; 0 for never."),
+)
 
 
 class WalLossCounters:
@@ -60,9 +57,9 @@ class WalLossCounters:
         lines = ""
         for reason in ("dropped", "conflict"):
             count, last = self._counts.get(f"{repository} {reason}", (0, 0))
-            labels = f'{{repository="{repository}",reason="{reason}"}}'
-            lines += f"govcloud_archive_lost_files_total{labels} {count}\n"
-            lines += f"govcloud_archive_lost_timestamp_seconds{labels} {last}\n"
+            labels = {"repository": repository, "reason": reason}
+            lines += format_sample("govcloud_archive_lost_files_total", count, **labels)
+            lines += format_sample("govcloud_archive_lost_timestamp_seconds", last, **labels)
         return lines
 
 
@@ -165,12 +162,12 @@ def trim_queue(folder: Path, max_bytes: int, free: int, losses: WalLossCounters)
 
 
 def format_queue_metrics(folder: Path, now: float) -> str:
-    stats, label = list_queued(folder).values(), f'{{repository="{folder.name}"}}'
-    oldest = min((stat.st_mtime for stat in stats), default=now)
-    return (
-        f"govcloud_archive_queue_bytes{label} {sum(stat.st_blocks * 512 for stat in stats)}\n"
-        f"govcloud_archive_queue_oldest_timestamp_seconds{label} {oldest:.0f}\n"
-    )
+    stats = list_queued(folder).values()
+    values = {
+        "govcloud_archive_queue_bytes": sum(stat.st_blocks * 512 for stat in stats),
+        "govcloud_archive_queue_oldest_timestamp_seconds": round(min((stat.st_mtime for stat in stats), default=now)),
+    }
+    return "".join(format_sample(name, value, repository=folder.name) for name, value in values.items())
 
 
 def parse_size(text: str) -> int:
@@ -204,7 +201,7 @@ def main() -> int:
             trim_queue(folder, max_bytes, shutil.disk_usage(ARCHIVE_QUEUE.parent).free, losses)
         with suppress(OSError):  # a full root disk must not stop the sending; stale metrics show as an old queue
             lines = (format_queue_metrics(queue, time.time()) + losses.format_metrics(queue.name) for queue in folders)
-            replace_text(target, HELP + "".join(lines))
+            replace_text(target, "".join([*HEADERS, *lines]))
         time.sleep(5)
     return 1
 

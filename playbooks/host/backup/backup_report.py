@@ -11,6 +11,7 @@ from typing import Any
 
 from playbooks.host.backup.backup_state import BUDGET, due_record_name, read_state
 from playbooks.host.files import replace_text
+from playbooks.host.metrics import format_header, format_sample
 
 KINDS = {"full": "full", "diff": "incremental", "incr": "incremental"}
 RECENT_SECONDS = 300
@@ -26,22 +27,15 @@ BUDGET_METRICS = {
     "checked": "govcloud_backup_budget_timestamp_seconds",
     "expired_early": "govcloud_backup_expired_early_timestamp_seconds",
 }
-HELP = """\
-# HELP govcloud_backup_timestamp_seconds When the last good backup of a kind ended.
-# TYPE govcloud_backup_timestamp_seconds gauge
-# HELP govcloud_archive_timestamp_seconds When the newest WAL segment was archived.
-# TYPE govcloud_archive_timestamp_seconds gauge
-# HELP govcloud_backup_failures Failed attempts at a backup that is still due.
-# TYPE govcloud_backup_failures gauge
-# HELP govcloud_backup_used_bytes Disk space that the repository uses.
-# TYPE govcloud_backup_used_bytes gauge
-# HELP govcloud_backup_budget_bytes Disk space that the repository may use.
-# TYPE govcloud_backup_budget_bytes gauge
-# HELP govcloud_backup_budget_timestamp_seconds When the budget was last enforced.
-# TYPE govcloud_backup_budget_timestamp_seconds gauge
-# HELP govcloud_backup_expired_early_timestamp_seconds When a full backup was last expired to stay within the budget.
-# TYPE govcloud_backup_expired_early_timestamp_seconds gauge
-"""
+HEADERS = (
+    format_header("govcloud_backup_timestamp_seconds", "When the last good backup of a kind ended."),
+    format_header("govcloud_archive_timestamp_seconds", "When the newest WAL segment was archived."),
+    format_header("govcloud_backup_failures", "Failed attempts at a backup that is still due."),
+    format_header(BUDGET_METRICS["used"], "Disk space that the repository uses."),
+    format_header(BUDGET_METRICS["budget"], "Disk space that the repository may use."),
+    format_header(BUDGET_METRICS["checked"], "When the budget was last enforced."),
+    format_header(BUDGET_METRICS["expired_early"], "When a full backup was last expired to stay within the budget."),
+)
 
 
 def format_backup_metrics(stanza: dict[str, Any]) -> Iterator[str]:
@@ -50,7 +44,7 @@ def format_backup_metrics(stanza: dict[str, Any]) -> Iterator[str]:
         if not backup["error"]:
             ends[KINDS[backup["type"]]] = backup["timestamp"]["stop"]
     for kind, end in ends.items():
-        yield f'govcloud_backup_timestamp_seconds{{stanza="{stanza["name"]}",kind="{kind}"}} {end}'
+        yield format_sample("govcloud_backup_timestamp_seconds", end, stanza=stanza["name"], kind=kind)
 
 
 def format_archive_metrics(repository: Path, stanza: dict[str, Any]) -> Iterator[str]:
@@ -61,7 +55,7 @@ def format_archive_metrics(repository: Path, stanza: dict[str, Any]) -> Iterator
         latest = {folder.name[:8]: folder for folder in sorted(folders)}
         newest = max([newest, *(file.stat().st_mtime for folder in latest.values() for file in folder.iterdir())])
     if newest:
-        yield f'govcloud_archive_timestamp_seconds{{stanza="{stanza["name"]}"}} {newest:.0f}'
+        yield format_sample("govcloud_archive_timestamp_seconds", round(newest), stanza=stanza["name"])
 
 
 def needs_backup(repository: Path, stanza: dict[str, Any], now: float) -> bool:
@@ -85,12 +79,12 @@ def needs_backup(repository: Path, stanza: dict[str, Any], now: float) -> bool:
 
 def format_state_metrics(stanzas: list[str]) -> Iterator[str]:
     budget = read_state(BUDGET) or {}
-    yield from (f"{metric} {budget[key]:.0f}" for key, metric in BUDGET_METRICS.items() if key in budget)
+    yield from (format_sample(metric, round(budget[key])) for key, metric in BUDGET_METRICS.items() if key in budget)
     for stanza in stanzas:
         failures = max(
             (read_state(due_record_name(stanza, kind)) or {}).get("failures", 0) for kind in ("full", "diff")
         )
-        yield f'govcloud_backup_failures{{stanza="{stanza}"}} {failures}'
+        yield format_sample("govcloud_backup_failures", failures, stanza=stanza)
 
 
 def list_due_backups(stanza: str) -> Iterator[tuple[str, int]]:
@@ -122,7 +116,7 @@ def main() -> None:
     ]
     lines += format_state_metrics([stanza["name"] for stanza in json.loads(info.stdout)])
     with suppress(OSError):  # backups are repeated even if the root disk is full or no exporter is installed
-        replace_text(target, HELP + "".join(f"{line}\n" for line in lines), 0o644)
+        replace_text(target, "".join([*HEADERS, *lines]), 0o644)
     for stanza in json.loads(info.stdout):
         for kind, pause in list_due_backups(stanza["name"]):
             start_backup(stanza["name"], kind, pause)

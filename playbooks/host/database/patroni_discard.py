@@ -29,6 +29,7 @@ from playbooks.host.database.patroni_wal import (
     are_writes_saved,
 )
 from playbooks.host.files import replace_file, replace_text, set_marker
+from playbooks.host.metrics import format_sample
 from playbooks.host.paths import DATA, METRICS_FOLDER, PROGRAMS
 from playbooks.host.systemd import systemctl
 from playbooks.host.wal_names import SEGMENT_BYTES, parse_forks, parse_lsn
@@ -199,15 +200,16 @@ def list_metrics() -> Iterator[str]:
     for copy in sorted(marker.parent for marker in FOLDER.glob(f"timeline-*/{MANIFEST}")):
         if not (copy / "reviewed").exists():
             count = int(json.loads((copy / MANIFEST).read_text())["transactions"])
-            yield f"govcloud_diverged_transactions{{path={json.dumps(str(copy))}}} {count}\n"
+            yield format_sample("govcloud_diverged_transactions", count, path=copy)
     if refusal := read_refusal():
-        yield f'govcloud_rewind_refused{{reason="{"no-space" if "needed" in refusal else "save-failed"}"}} 1\n'
+        yield format_sample("govcloud_rewind_refused", 1, reason="no-space" if "needed" in refusal else "save-failed")
 
 
 def list_space_metrics() -> Iterator[str]:
     with suppress(SaveError):  # There is no data directory.
         needed, free = measure_space(DATA, FOLDER)
-        yield f"govcloud_diverged_space_needed_bytes {needed}\ngovcloud_diverged_space_free_bytes {free}\n"
+        yield format_sample("govcloud_diverged_space_needed_bytes", needed)
+        yield format_sample("govcloud_diverged_space_free_bytes", free)
 
 
 def publish_metrics() -> None:

@@ -20,6 +20,7 @@ import psycopg
 from psycopg import sql
 
 from playbooks.host.files import replace_text
+from playbooks.host.metrics import format_header, format_sample
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.systemd import notify_watchdog
 
@@ -233,9 +234,9 @@ def format_metrics(usages: list[DatabaseUsage]) -> str:
     for (suffix, description), values in metrics.items():
         name = f"govcloud_database_{suffix}"
         samples = [(usage.role.name, value) for usage, value in zip(usages, values, strict=True) if value is not None]
-        lines += [f"# HELP {name} {description}", f"# TYPE {name} gauge"] if samples else []
-        lines += [f'{name}{{database="{database}"}} {value}' for database, value in samples]
-    return "".join(f"{line}\n" for line in lines)
+        lines += [format_header(name, description)] if samples else []
+        lines += [format_sample(name, value, database=database) for database, value in samples]
+    return "".join(lines)
 
 
 def check_databases(connection: Connection, horizon_file: Path) -> str:

@@ -28,6 +28,7 @@ from playbooks.host.database.patroni_limits import CONNINFO, Connection
 from playbooks.host.database.patroni_sizing import measure_memory_mb
 from playbooks.host.database.tenant_pooler import PoolerConsole
 from playbooks.host.files import replace_text
+from playbooks.host.metrics import format_sample
 
 OPTIONS = "-c statement_timeout=5s -c lock_timeout=200ms -c jit=off -c application_name=govcloud-tenant-watch"
 POOLER_CONNINFO = "user=pgbouncer dbname=pgbouncer host=/var/run/postgresql port=6432 connect_timeout=5"
@@ -61,13 +62,12 @@ class OveruseLog:
 
     def publish(self) -> None:
         now = time.time()
-        lines = [f"govcloud_tenant_watch_timestamp_seconds {now:.0f}\n"]
+        lines = [format_sample("govcloud_tenant_watch_timestamp_seconds", round(now))]
         with self._lock:
             self._times = {key: at for key, at in self._times.items() if now - at < SHOWN_SECONDS[key[2]]}
             for (role, resource_name, action), at in self._times.items():
-                name = role.replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n")
-                labels = f'owner="{name}",resource="{resource_name}",action="{action}"'
-                lines.append(f"govcloud_tenant_overuse_timestamp_seconds{{{labels}}} {at:.0f}\n")
+                labels = {"owner": role, "resource": resource_name, "action": action}
+                lines.append(format_sample("govcloud_tenant_overuse_timestamp_seconds", round(at), **labels))
         with suppress(OSError):  # Stale metrics are reported, and must not stop the checks.
             replace_text(self._path, "".join(lines))
 

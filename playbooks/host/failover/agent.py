@@ -32,6 +32,7 @@ from playbooks.host.failover.policy import (
     decide_handover,
 )
 from playbooks.host.files import replace_text
+from playbooks.host.metrics import format_sample
 from playbooks.host.systemd import notify_ready, notify_watchdog
 
 METRICS = Path("/run/govcloud-failover/govcloud_failover.prom")
@@ -146,15 +147,18 @@ class Observer:
 
     def refresh_metrics(self) -> None:
         """Update the failover metrics from the lease handovers recorded in etcd. Raises EtcdUnavailable."""
-        scope = f'scope="{self.cluster.scope}"'
+        scope = self.cluster.scope
         count, last = self.etcd.read_last(self.cluster.agent_key("events/"))
         remaining = len(ClusterState(self.cluster, self.etcd.read([self.cluster.agent_key("recent/")])).free_slots)
-        lines = [f"govcloud_failovers_total{{{scope}}} {count}", f"govcloud_failovers_remaining{{{scope}}} {remaining}"]
+        lines = [
+            format_sample("govcloud_failovers_total", count, scope=scope),
+            format_sample("govcloud_failovers_remaining", remaining, scope=scope),
+        ]
         with contextlib.suppress(ValueError, KeyError, TypeError):  # A damaged record must not stop the agent.
             event = json.loads(last.value if last else "")
-            labels = f"{scope},from={json.dumps(event['from'])},to={json.dumps(event['to'])}"
+            labels = {"scope": scope, "from": event["from"], "to": event["to"]}
             at = datetime.fromisoformat(event["at"]).timestamp()
-            lines.append(f"govcloud_failover_last_timestamp_seconds{{{labels}}} {at:.0f}")
+            lines.append(format_sample("govcloud_failover_last_timestamp_seconds", round(at), **labels))
         self.metrics = lines
 
     def _read_state(self) -> ClusterState:
@@ -202,8 +206,8 @@ def keep_rejecting_suspects(network: Reachability, interval: float) -> None:
 
 
 def format_metrics(observers: Sequence[Observer]) -> Iterator[str]:
-    yield f"govcloud_failover_agent_timestamp_seconds {time.time():.0f}\n"
-    yield from sorted(f"{line}\n" for observer in observers for line in observer.metrics)
+    yield format_sample("govcloud_failover_agent_timestamp_seconds", round(time.time()))
+    yield from sorted(line for observer in observers for line in observer.metrics)
 
 
 def keep_writing_metrics(observers: Sequence[Observer]) -> None:

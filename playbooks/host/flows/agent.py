@@ -24,6 +24,7 @@ from playbooks.host.files import replace_text
 from playbooks.host.flows.migration import open_migration
 from playbooks.host.flows.replicator import open_replicator
 from playbooks.host.flows.settings import FlowEndpoint, FlowProblem, FlowSpec, convert_error, fetch_value, load_settings
+from playbooks.host.metrics import format_sample
 
 METRICS = Path("/run/govcloud-flows/flows.prom")
 STEP_PAUSE_S, RETRY_PAUSE_S, MAX_PAUSE_S, UPKEEP_INTERVAL_S = 1.0, 2.0, 30.0, 30.0
@@ -70,18 +71,18 @@ class FlowWorker:
                 time.sleep(min(MAX_PAUSE_S, max(RETRY_PAUSE_S, (time.time() - began) / 4)))
 
     def format_metrics(self) -> str:
-        label, problem = f'flow="{self.flow.name}"', self.problem
+        flow, problem = self.flow.name, self.problem
         lines = [
-            f"govcloud_flow_current_timestamp_seconds{{{label}}} {self.current_at:.3f}",
-            f"govcloud_flow_differing_rows{{{label}}} {problem.rows if problem else 0}",
+            format_sample("govcloud_flow_current_timestamp_seconds", round(self.current_at, 3), flow=flow),
+            format_sample("govcloud_flow_differing_rows", problem.rows if problem else 0, flow=flow),
         ]
         if self.phase:
-            lines.append(f'govcloud_flow_phase{{{label},phase="{self.phase}"}} 1')
+            lines.append(format_sample("govcloud_flow_phase", 1, flow=flow, phase=self.phase))
         if problem:
             detail = re.sub(r"[^\w .,:()=>*/-]", "", problem.detail)[:300]
             code = re.sub(r"[^a-z-]", "", problem.code)
-            lines.append(f'govcloud_flow_problem{{{label},code="{code}",detail="{detail}"}} 1')
-        return "".join(f"{line}\n" for line in lines)
+            lines.append(format_sample("govcloud_flow_problem", 1, flow=flow, code=code, detail=detail))
+        return "".join(lines)
 
 
 def ensure_accounts(connection: Connection, accounts: Sequence[Mapping[str, str]]) -> None:

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from playbooks.host.files import replace_file
+from playbooks.host.metrics import format_labels, format_sample
 
 FILE = "drill-schedules.prom"
 FIRST = "govcloud_drill_schedule_first_timestamp_seconds"
@@ -51,12 +52,12 @@ def publish_schedules(drills: list[dict[str, Any]], folder: Path, now: float) ->
     file = folder / FILE
     lines = file.read_text(encoding="utf-8").splitlines() if file.exists() else []
     known = dict(line.rsplit(" ", 1) for line in lines if line.startswith(FIRST))
-    by_labels = {f"schedule={json.dumps(one['name'])},calendar={json.dumps(one['calendar'])}": one for one in drills}
+    by_labels = {format_labels(schedule=one["name"], calendar=one["calendar"]): one for one in drills}
     metrics = []
     for labels, drill in by_labels.items():
-        series = f"{FIRST}{{{labels}}}"
-        metrics.append(f"{series} {known.get(series) or find_first_time(drill, now)}\n")
-        metrics.append(f"{WINDOW}{{{labels}}} {drill['window']}\n")
+        first = known.get(f"{FIRST}{{{labels}}}") or find_first_time(drill, now)
+        for name, value in ((FIRST, first), (WINDOW, drill["window"])):
+            metrics.append(format_sample(name, value, schedule=drill["name"], calendar=drill["calendar"]))
     replace_file(file, "".join(sorted(metrics)))
     for result in folder.glob("drill-run.*.prom"):
         text = result.read_text(encoding="utf-8")

@@ -5,7 +5,6 @@ Usage: log_upkeep.py LOGS DAYS METRICS DEPARTMENTS, where the last is a JSON fil
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import subprocess
@@ -18,6 +17,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from playbooks.host.files import read_json, replace_text, set_marker
+from playbooks.host.metrics import format_sample
 
 FREE_SHARE = 0.2
 """The part of the volume that stays free, for Prometheus's compactions and the logs that arrive between two runs."""
@@ -87,8 +87,8 @@ def format_metrics(logs: Sequence[LogFile], limit: int) -> str:
         "deleted_timestamp_seconds": {log.host: log.changed_at for log in logs if log.path.endswith(DELETED)},
         "bytes": sizes,
     }
-    return f"govcloud_log_limit_bytes {limit}\n" + "".join(
-        f"govcloud_log_{name}{{host={json.dumps(host)}}} {int(value)}\n"
+    return format_sample("govcloud_log_limit_bytes", limit) + "".join(
+        format_sample(f"govcloud_log_{name}", int(value), host=host)
         for name, values in metrics.items()
         for host, value in values.items()
     )

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import time
 from collections.abc import Iterator, Mapping
 
 from playbooks.host.files import replace_text
+from playbooks.host.metrics import format_sample
 from playbooks.host.mysql.accounts import DatabaseSize
 from playbooks.host.mysql.diverged import measure_needed_space
 from playbooks.host.mysql.group import ONLINE, MemberStatus
@@ -31,15 +31,15 @@ def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, Datab
     if settings.backup:
         values["backup_timestamp_seconds"] = own.backup.get("until", 0)
         values["backup_copy_timestamp_seconds"] = own.backup.get("base", 0)
-    yield from (f"govcloud_mysql_{name} {float(value):.0f}\n" for name, value in values.items())
+    yield from (format_sample(f"govcloud_mysql_{name}", f"{float(value):.0f}") for name, value in values.items())
     for one in own.saved:
-        yield f"govcloud_diverged_transactions{{path={json.dumps(one['path'])}}} {one['transactions']}\n"
+        yield format_sample("govcloud_diverged_transactions", one["transactions"], path=one["path"])
     for one in own.overuses:
-        labels = ",".join(f'{key}="{one[key]}"' for key in ("owner", "resource", "action"))
-        yield f"govcloud_mysql_overuse_timestamp_seconds{{{labels}}} {one['at']:.0f}\n"
-    yield f"govcloud_diverged_space_needed_bytes {measure_needed_space()}\n"
-    yield f"govcloud_diverged_space_free_bytes {shutil.disk_usage(HOME).free}\n"
+        labels = {key: one[key] for key in ("owner", "resource", "action")}
+        yield format_sample("govcloud_mysql_overuse_timestamp_seconds", round(one["at"]), **labels)
+    yield format_sample("govcloud_diverged_space_needed_bytes", measure_needed_space())
+    yield format_sample("govcloud_diverged_space_free_bytes", shutil.disk_usage(HOME).free)
     for index, name in enumerate(("size_bytes", "limit_bytes", "over_limit")):
         for database, size in sizes.items():
             if (value := size[index]) is not None:
-                yield f'govcloud_database_{name}{{database="{database}"}} {int(value)}\n'
+                yield format_sample(f"govcloud_database_{name}", int(value), database=database)

@@ -15,6 +15,7 @@ from eventlet import wsgi
 from eventlet.green.http import client
 from swift.obj.replicator import ObjectReplicator
 
+from playbooks.host.metrics import format_sample
 from playbooks.host.object_store.auditor import read_audit_time
 from playbooks.host.object_store.deletions import SyncRecord, read_sync_time, set_aside_outdated_data
 from playbooks.host.object_store.replicas import SETTLED
@@ -131,6 +132,6 @@ class Replicator(ObjectReplicator):
             values["audit_timestamp_seconds"] = state["audited_at"]
             values["unreachable_servers"] = list(self.peers.values()).count(None)
             respond("200 OK", [("Content-Type", "text/plain; version=0.0.4")])
-            return [f"govcloud_objects_{name} {int(value)}\n".encode() for name, value in values.items()]
+            return [format_sample(f"govcloud_objects_{name}", int(value)).encode() for name, value in values.items()]
         respond("200 OK", [("Content-Type", "application/json")])
         return [json.dumps(state).encode()]

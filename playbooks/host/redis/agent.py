@@ -19,6 +19,7 @@ from typing import Any
 import redis
 
 from playbooks.host.files import replace_text, set_marker
+from playbooks.host.metrics import format_sample
 from playbooks.host.paths import METRICS_FOLDER
 from playbooks.host.redis.caches import (
     CHECK_PORT,
@@ -149,7 +150,7 @@ class Agent:
     def write_metrics(self) -> None:
         states, path = self.read_states(), METRICS_FOLDER / "govcloud_redis.prom"
         lines = (
-            f'govcloud_redis_{name}{{cache="{cache}"}} {int(states.get(cache, {}).get(f"is_{name}", 0))}\n'
+            format_sample(f"govcloud_redis_{name}", int(states.get(cache, {}).get(f"is_{name}", 0)), cache=cache)
             for name in ("serving", "replicating")
             for cache in self._settings.ports
         )

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from playbooks.host.files import flush_path, replace_file
+from playbooks.host.metrics import format_sample
 from playbooks.host.paths import METRICS_FOLDER, RUNS_WITH, VOLUME_REPLACED
 from playbooks.host.setup.disk_copy import CopyFailed, copy_final, copy_live, remove_tree, report_progress
 
@@ -281,7 +282,7 @@ def count_blocks(path: Path) -> int:
 def write_location_metric(data: DataVolume, *, on_root: bool) -> None:
     """Write the metric that shows whether the data are still on the root disk although the host has a data volume."""
     if METRICS.parent.is_dir():
-        replace_file(METRICS, f'govcloud_data_on_root_disk{{path="{data.path}"}} {int(on_root)}\n')
+        replace_file(METRICS, format_sample("govcloud_data_on_root_disk", int(on_root), path=data.path))
 
 
 def run(*argv: str) -> str:

@@ -21,8 +21,8 @@ def test_latest_backup_of_each_kind_is_exported() -> None:
     stanza = {"name": "db", "backup": [kept("1F", "full", 100), kept("1F_2I", "incr", 200), kept("3F", "full", 300)]}
 
     assert list(format_backup_metrics(stanza)) == [
-        'govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 300',
-        'govcloud_backup_timestamp_seconds{stanza="db",kind="incremental"} 200',
+        'govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 300\n',
+        'govcloud_backup_timestamp_seconds{stanza="db",kind="incremental"} 200\n',
     ]
 
 
@@ -30,7 +30,7 @@ def test_backups_with_errors_are_not_exported() -> None:
     """A backup with a damaged page is not a good one."""
     stanza = {"name": "db", "backup": [kept("1F", "full", 100), kept("2F", "full", 200, error=True)]}
 
-    assert list(format_backup_metrics(stanza)) == ['govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 100']
+    assert list(format_backup_metrics(stanza)) == ['govcloud_backup_timestamp_seconds{stanza="db",kind="full"} 100\n']
 
 
 def test_archive_metric_has_the_time_of_the_newest_segment(tmp_path: Path) -> None:
@@ -42,7 +42,7 @@ def test_archive_metric_has_the_time_of_the_newest_segment(tmp_path: Path) -> No
         os.utime(folder / name, (when, when))
     stanza = {"name": "db", "archive": [{"id": "15-1"}]}
 
-    assert list(format_archive_metrics(tmp_path, stanza)) == ['govcloud_archive_timestamp_seconds{stanza="db"} 90']
+    assert list(format_archive_metrics(tmp_path, stanza)) == ['govcloud_archive_timestamp_seconds{stanza="db"} 90\n']
 
 
 def test_empty_archive_exports_no_metric(tmp_path: Path) -> None:

@@ -97,7 +97,7 @@ def test_failover_agents_hand_the_lease_over_and_the_proxy_sees_it(site):
 
         assert proxy.read_lease().holder is None
         agents[0].refresh_metrics()
-        assert f'govcloud_failovers_total{{scope="{SCOPE}"}} 1' in agents[0].metrics
+        assert f'govcloud_failovers_total{{scope="{SCOPE}"}} 1\n' in agents[0].metrics
 
 
 def test_boot_check_and_restore_have_the_access_they_need(site, monkeypatch):
