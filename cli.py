@@ -104,19 +104,19 @@ def plan(
     parallel: o.Parallel = 4,
     retire_data: m.RetireData = [],
 ) -> int:
-    from commands.deploy.plays import create_play_terminal
     from commands.deploy.tables import deployment_plan_tables
     from commands.drill.run import warn_active_faults
-    from operations.deploy import Maintenance
-    from stacks.rollout.deploy import preview
+    from operations.deployment_plan import plan_deployment
+    from playbooks.controller.deployed_cloud import open_cloud
+    from playbooks.controller.find_bundle import find_bundle
     from stacks.rollout.options import RunOptions
 
+    cloud = open_cloud(path, console.note, find_bundle)
     warn_active_faults(console, path)
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, departments=tuple(department)
     )
-    stacks = preview(path, options, create_terminal(console))
-    planned = Maintenance(path, create_play_terminal(console)).build_plan(stacks, options, frozenset(retire_data))
+    planned = plan_deployment(cloud, options, frozenset(retire_data), create_terminal(console))
     return console.print_report(planned, deployment_plan_tables)
 
 
@@ -159,19 +159,21 @@ def deploy(
     from commands.drill.run import warn_active_faults
     from operations.deploy import HostOptions
     from operations.deploy import deploy as run
+    from playbooks.controller.deployed_cloud import open_cloud
+    from playbooks.controller.find_bundle import find_bundle
     from stacks.rollout.options import RunOptions
-    from topology.load import cloud_of, read
 
-    if not limit:  # an application's broken template must not prevent the repair of other hosts
-        cloud_of(read(path, with_programs=True))
+    # With --limit, an application's broken template must not prevent the repair of other hosts.
+    cloud = open_cloud(path, console.note, find_bundle, with_programs=not limit)
     warn_active_faults(console, path)
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
     )
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
-    report = run(path, options, hosts, create_play_terminal(console))
+    with cloud:
+        report = run(cloud, options, hosts, create_play_terminal(console))
     if report.configure and report.configure.hosts and not (report.exit_code or site or department or limit):
-        install_renewal_timer(console, path)
+        install_renewal_timer(console, cloud.cloud, path)
     return print_deployment(console, report, path)
 
 
@@ -189,16 +191,18 @@ def status(
     from commands.status.isolation import show_isolation
     from commands.status.readiness import require_valid_options, show_readiness
     from health.status.cloud import collect_status
+    from playbooks.controller.deployed_cloud import open_cloud
 
     require_valid_options(readiness=readiness, isolation=isolation, publish=publish)
 
     def show() -> int:
-        warn_active_faults(console, path)
-        if readiness:
-            return show_readiness(console, path, publish=publish)
-        if isolation:
-            return show_isolation(console, path)
-        return print_status(console, collect_status(path), path)
+        with open_cloud(path, console.note) as cloud:  # each round of a watch follows later deployments
+            warn_active_faults(console, path)
+            if readiness:
+                return show_readiness(console, cloud, publish=publish)
+            if isolation:
+                return show_isolation(console, cloud)
+            return print_status(console, collect_status(cloud), path)
 
     return console.show_or_watch(show, watch=watch)
 
@@ -338,12 +342,13 @@ def migrate(
 @command(app, "drift")
 def drift(console: Console, path: o.Topology, site: o.Sites = [], parallel: o.Parallel = 4) -> int:
     from commands.tables import drift_tables
+    from playbooks.controller.deployed_cloud import open_cloud
     from stacks.rollout.drift import drift as compare
     from stacks.rollout.options import RunOptions
 
-    return console.print_report(
-        compare(path, RunOptions(tuple(site), parallel=parallel), create_terminal(console)), drift_tables
-    )
+    workspace = open_cloud(path, console.note).build_workspace(tuple(site))
+    report = compare(workspace, RunOptions(tuple(site), parallel=parallel), create_terminal(console))
+    return console.print_report(report, drift_tables)
 
 
 @command(app, "destroy")
@@ -352,12 +357,14 @@ def destroy(
 ) -> int:
     from commands.deploy.renewal_timer import remove_renewal_timer
     from commands.tables import run_tables
+    from playbooks.controller.deployed_cloud import open_cloud
     from stacks.rollout.destroy import destroy as run
     from stacks.rollout.options import RunOptions
 
-    report = run(path, RunOptions(tuple(site), parallel=parallel, yes=yes), create_terminal(console))
+    cloud, options = open_cloud(path, console.note), RunOptions(tuple(site), parallel=parallel, yes=yes)
+    report = run(cloud.build_workspace(options.sites), options, create_terminal(console))
     if not (report.exit_code or site):
-        remove_renewal_timer(path)
+        remove_renewal_timer(cloud.cloud)
     return console.print_report(report, run_tables)
 
 
@@ -403,5 +410,7 @@ def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
 
     from commands.deploy.routes import routes_tables
     from inventories.routes import list_routes
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    return console.print_report(list_routes(path, site, os.environ, console.note), routes_tables)
+    workspace = open_cloud(path, console.note).build_workspace(tuple(site))
+    return console.print_report(list_routes(workspace, os.environ, console.note), routes_tables)

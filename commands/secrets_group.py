@@ -16,6 +16,7 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from inventories.credentials import CloudSecrets
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 secrets = create_group("secrets")
 _COLUMNS = (Text("certificate", "证书"), Text("expires", "到期日"), Text("days left", "剩余天数"))
@@ -34,8 +35,9 @@ _FOLLOW_UP_NOTES = {
 @command(secrets, "list", "secrets")
 def listing(console: Console, path: o.Topology) -> None:
     from inventories.certificates import days_left
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    credentials, now = _load_credentials(console, path), datetime.now(UTC)
+    credentials, now = load_credentials(open_cloud(path, console.note)), datetime.now(UTC)
     pairs = dict(zip(("authority", "other authority"), credentials.authorities, strict=False)) | dict(credentials.hosts)
     left = sorted((days_left(pair.certificate, now), name) for name, pair in pairs.items())
     rows = tuple((name, f"{now + timedelta(days=days):%Y-%m-%d}", str(int(days))) for days, name in left)
@@ -49,7 +51,9 @@ def listing(console: Console, path: o.Topology) -> None:
 
 @command(secrets, "authority", "secrets")
 def authority(console: Console, path: o.Topology) -> None:
-    trusted = _load_credentials(console, path).ca_bundle
+    from playbooks.controller.deployed_cloud import open_cloud
+
+    trusted = load_credentials(open_cloud(path, console.note)).ca_bundle
     if console.as_json:
         console.print_document({"ok": True, "exit_code": 0, "certificates": trusted})
     else:
@@ -66,34 +70,37 @@ def renew(
     yes: o.Yes = False,
 ) -> int:
     from commands.deploy.plays import configure_tables, create_play_terminal
-    from govcloud.home import get_state_directory
     from inventories.credentials import RenewalStage
     from inventories.renewal import SECRET_KINDS
-    from operations.deploy import Maintenance, run_smoke_tests
+    from operations.deploy import run_smoke_tests
     from operations.readiness.routine import record_renewal_run
     from playbooks.controller.configure import configure
+    from playbooks.controller.deployed_cloud import open_cloud
+    from playbooks.controller.find_bundle import find_bundle
     from playbooks.controller.selection import ConfigureOptions
+    from stacks.rollout.terminal import confirm_action
 
     if due and (what or step):
         raise WrongUsage(
             Text("--due cannot be combined with WHAT or --step", "--due 不能与 WHAT 或 --step 同时使用"),
             code="options-conflict",
         )
-    _load_credentials(console, path)
+    cloud = open_cloud(path, console.note, find_bundle)
+    load_credentials(cloud)
     terminal, requested = create_play_terminal(console), set(what or ())
     names = tuple(name for name in SECRET_KINDS if requested & {name, m.Secret.ALL})
     if names:
         for name in _FOLLOW_UP_NOTES.keys() & names:
             console.note(_FOLLOW_UP_NOTES[name])
-        Maintenance(path, terminal, yes).confirm(Text(f"renew {', '.join(names)}", f"轮换 {'、'.join(names)}"))
+        confirm_action(terminal, Text(f"renew {', '.join(names)}", f"轮换 {'、'.join(names)}"), yes=yes)
     stages = 0 if due or names == ("certificates",) else 1 if step else len(RenewalStage)
     done = configure(
-        path, ConfigureOptions(yes=yes or bool(names), secrets_only=True, renew=names, stages=stages), terminal
+        cloud, ConfigureOptions(yes=yes or bool(names), secrets_only=True, renew=names, stages=stages), terminal
     )
-    verified = run_smoke_tests(path, terminal) if done.plays and not done.exit_code else None
-    code, credentials = verified.exit_code if verified else done.exit_code, _load_credentials(console, path)
+    verified = run_smoke_tests(cloud) if done.plays and not done.exit_code else None
+    code, credentials = verified.exit_code if verified else done.exit_code, load_credentials(cloud)
     if due and not code:
-        record_renewal_run(get_state_directory(done.cloud, os.environ), console.note)
+        record_renewal_run(cloud.home, console.note)
     more = {"stage": credentials.renewal and credentials.renewal.stage, "verify": verified and verified.document()}
     console.print_document({**done.document(), **more, "ok": not code, "exit_code": code})
     for table in configure_tables(done):
@@ -104,19 +111,16 @@ def renew(
     return code
 
 
-def _load_credentials(console: Console, path: Path) -> CloudSecrets:
-    from govcloud.home import get_state_directory
+def load_credentials(cloud: DeployedCloud) -> CloudSecrets:
     from inventories.operator_credentials import read_cloud_secrets
-    from topology.load import load_cloud
 
-    name = load_cloud(path).name
-    credentials = read_cloud_secrets(get_state_directory(name, os.environ), os.environ, console.note)
+    credentials = read_cloud_secrets(cloud.home, os.environ, cloud.note)
     if credentials is None:
-        fix = Text(f"`govcloud deploy {path}` generates the secrets", f"由 `govcloud deploy {path}` 生成")
+        fix = Text(f"`govcloud deploy {cloud.path}` generates the secrets", f"由 `govcloud deploy {cloud.path}` 生成")
         raise GateRefused(
             Text("this machine has no secrets for this cloud", "本机没有该云的密钥"),
             code="secrets-not-generated",
-            where=name,
+            where=cloud.cloud.name,
             fix=fix,
         )
     return credentials

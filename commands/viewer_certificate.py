@@ -30,8 +30,9 @@ Output = Annotated[Path, build_option("--output", "the file to write (PEM)", "�
 @command(secrets, "viewer", "secrets", about=_HELP)
 def viewer(console: Console, path: o.Topology, output: Output = Path("viewer.pem")) -> None:
     from inventories.certificates import HOST_DAYS, NO_ETCD, issue_certificate
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    authority = secrets_group._load_credentials(console, path).authority  # noqa: SLF001 - the same command group
+    authority = secrets_group.load_credentials(open_cloud(path, console.note)).authority
     pair = issue_certificate(authority, VIEWER, (NO_ETCD,), datetime.now(UTC))
     write_atomically(output, pair.certificate + pair.key, create_parents=False)
     console.say(Text(f"Wrote {output}, valid for {HOST_DAYS} days.", f"已写入 {output}，有效期 {HOST_DAYS} 天。"))

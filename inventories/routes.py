@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from ipaddress import IPv4Network
-from pathlib import Path
 from typing import Any
 
 from govcloud.errors import GovcloudError
@@ -13,7 +12,7 @@ from govcloud.text import Text
 from inventories.loading import stack_output_reader
 from stacks import names
 from stacks.budget import site_timeouts
-from stacks.rollout.workspace import open_workspace
+from stacks.rollout.workspace import Workspace
 from stacks.sites import query_sites
 from topology.addressing.addresses import AddressPlan
 from topology.derived.application_traffic import department_zones
@@ -83,14 +82,12 @@ QuerySites = Callable[..., Mapping[str, Any]]
 
 
 def list_routes(
-    source: Path,
-    sites: Collection[str],
+    workspace: Workspace,
     environ: Mapping[str, str],
     note: Callable[[Text], None],
     query_sites: QuerySites = query_sites,
 ) -> RoutesReport:
-    """Return the routes to the department subnets of these sites, or of all sites. Only reads from Neutron."""
-    workspace = open_workspace(source, environ, tuple(sites))
+    """Return the routes to the department subnets of the selected sites. Only reads from Neutron."""
     cloud = workspace.cloud
     subnets = [
         subnet for subnet in list_department_subnets(cloud, workspace.addresses) if subnet.site in workspace.sites

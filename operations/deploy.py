@@ -1,47 +1,63 @@
-"""Runs the phases of `govcloud deploy` (build, configure, reimage, patch, verify) and plans their host changes."""
+"""Runs the phases of `govcloud deploy`: prune, build, configure, reimage, patch and verify."""
 
-# ruff: noqa: PLC0415 - each phase imports its own packages, so a run does not load those of the phases it skips
 from __future__ import annotations
 
-import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
-from functools import cached_property, partial
-from pathlib import Path
-from threading import Event
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from govcloud.errors import GateRefused, GovcloudError, Interrupted
 from govcloud.text import Text
-from operations.deployment_plan import DeploymentPlan
+from health.preflight.preflight import require_deployable
+from health.probes.exporter import read_host
+from health.probes.host_commands import create_host_runner
+from health.smoke_tests.verify import VerifyReport, verify_services
+from health.status.upkeep import build_host_maintenance_view
+from operations.deployment_plan import (
+    has_hosts,
+    list_changed_defaults,
+    list_selected_services,
+    read_all_inputs,
+    should_prune,
+)
+from operations.maintenance.etcd_space import reclaim_all_etcd_space
+from operations.maintenance.observe import build_probe_credentials, probe_configured_hosts
+from operations.maintenance.patches import patch_hosts
+from operations.maintenance.reimage import find_release_mismatches, reimage_hosts
+from operations.maintenance.restart_order import RestartCoordinator
+from operations.maintenance.rollout import HostRollout, restart_servers
+from operations.maintenance.switchover import switch_over_removed_primaries
+from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
+from playbooks.controller.configure import ConfigureTerminal, configure, configure_with_lock
+from playbooks.controller.configured import configured_services
+from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.controller.report import ConfigureReport
+from playbooks.controller.selection import ConfigureOptions, hosts_within_limit
+from stacks.rollout.backends import create_backends
+from stacks.rollout.deploy import BackendsFactory, StackBuild, plan_build
+from stacks.rollout.deployed_topology import lock_and_save_topology, require_correct_approvers
+from stacks.rollout.joining import warn_of_stale_replicas
+from stacks.rollout.options import RunOptions
+from stacks.rollout.prune import prune
+from stacks.rollout.report import RunReport, error_document
+from stacks.rollout.terminal import Terminal
+from stacks.rollout.workspace import Workspace
+from stacks.store.sharing import try_pull_state
 from topology.language.read_once import freeze_inputs
-
-if TYPE_CHECKING:
-    from health.smoke_tests.verify import VerifyReport
-    from operations.maintenance.deployed_cloud import DeployedCloud
-    from operations.maintenance.restart_order import RestartCoordinator
-    from operations.maintenance.rollout import HostRollout
-    from playbooks.controller.application_data import DataPlan
-    from playbooks.controller.configure import ConfigureTerminal
-    from playbooks.controller.report import ConfigureReport
-    from playbooks.controller.selection import ConfigureOptions
-    from stacks.rollout.options import RunOptions
-    from stacks.rollout.plan import PlanReport
-    from stacks.rollout.report import RunReport
-    from stacks.rollout.terminal import Terminal
-    from stacks.rollout.workspace import Workspace
-    from stacks.store.sharing import PushState
-    from topology.changes.defaults import ChangedDefault
-    from topology.model import Cloud
-
-    class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
-        """The user interface of all deployment phases."""
-
-        def show_build_result(self, report: RunReport) -> None:
-            """Show the result of creating the OpenStack resources, before the hosts are configured."""
+from topology.model import Cloud
+from topology.review.context import ReviewContext
+from topology.review.objectives import find_zero_rpo_contradictions
 
 
-@dataclass(frozen=True)
+class DeployTerminal(Terminal, ConfigureTerminal, Protocol):
+    """The user interface of all deployment phases."""
+
+    def show_build_result(self, report: RunReport) -> None:
+        """Show the result of creating the OpenStack resources, before the hosts are configured."""
+
+
+@dataclass
 class DeployReport:
     """The results of the deployment phases; None for a phase that did not run."""
 
@@ -72,8 +88,6 @@ class DeployReport:
 
     def document(self) -> dict[str, Any]:
         """Return the deployment's result as JSON: the build phase at the top level, the later phases nested in it."""
-        from stacks.rollout.report import error_document
-
         built = self.build.document()
         return {
             **built,
@@ -100,319 +114,180 @@ class HostOptions:
 
 
 @freeze_inputs()
-def deploy(path: Path, build: RunOptions, hosts: HostOptions, terminal: DeployTerminal) -> DeployReport:
-    """Run the deployment phases up to `build.until`.
+def deploy(
+    cloud: DeployedCloud,
+    options: RunOptions,
+    hosts: HostOptions,
+    terminal: DeployTerminal,
+    make: BackendsFactory = create_backends,
+) -> DeployReport:
+    """Run the deployment phases up to `options.until`.
 
-    Hosts are configured even if the build failed at some site. Reimaging, patching and smoke tests run only if
-    configuration succeeded completely. With `build.departments`, `hosts.limit` defaults to their services.
+    Every phase works from `cloud`, which was read once, so the topology that is confirmed is the one that is applied.
+    Hosts are configured even if the build failed at some site.
     """
-    from stacks.rollout.joining import warn_of_stale_replicas
-
-    maintenance = Maintenance(path, terminal, yes=build.yes)
-    report = _run_phases(maintenance, build, hosts)
-    if maintenance.workspace and report.exit_code != Interrupted.exit_code:
-        warn_of_stale_replicas(maintenance.workspace.home, terminal.note)
+    phases = _Phases(cloud, options, hosts, terminal)
+    removed = phases.prune()
+    workspace = read_all_inputs(cloud, options)
+    with plan_build(workspace, options, terminal, make) as build:
+        phases.check(workspace)
+        if build.stacks:
+            build.confirm()
+            phases.prepare_hosts(build)
+            if phases.configures_hosts and build.can_apply_hosts_first:
+                with build.apply_hosts_first() as are_hosts_built:
+                    if are_hosts_built:
+                        phases.configure_during_build(build)
+            else:
+                with terminal.watch(build.board):
+                    build.apply()
+                    cloud.refresh()
+                    restart_servers(build, RestartCoordinator(cloud))
+        else:
+            build.upgrade_ledger()
+            if options.yes or not phases.configures_hosts:  # otherwise it is saved once the hosts are confirmed
+                build.save_topology()
+        report = DeployReport(build.report(), phases.configured_during_build, removed=removed)
+    if phases.configures_hosts and report.build.exit_code != Interrupted.exit_code:
+        with _keep_results_on_error(report):
+            phases.configure(report, workspace)
+            phases.reimage(report)
+            phases.patch(report)
+        phases.verify(report)
+    if report.exit_code != Interrupted.exit_code:
+        warn_of_stale_replicas(cloud.home, terminal.note)
     return report
 
 
-def _run_phases(maintenance: Maintenance, build: RunOptions, hosts: HostOptions) -> DeployReport:
-    from stacks.rollout.deploy import deploy as build_cloud
+class _Phases:
+    """The phases of one deployment other than the build. Each does nothing if it does not apply."""
 
-    path, terminal = maintenance.path, maintenance.terminal
-    removed = maintenance.prune(build, retire_data=hosts.retire_data)
-    services = _list_selected_services(path, build)
-    hosts = replace(hosts, limit=hosts.limit or services or ())
-    phase = _ConfigurePhase(maintenance, build, hosts)
-    should_configure = build.until != "build" and bool(hosts.limit or not build.departments)
-    built = build_cloud(
-        path,
-        build,
-        terminal,
-        gate=partial(maintenance.require_deployable, hosts.retire_data),
-        turn=maintenance.select_next_server,
-        prepare=partial(maintenance.prepare, services=services),
-        on_hosts_built=phase.run_during_build if should_configure else None,
-        confirms_later=should_configure and not build.yes,
-    )
-    report = DeployReport(built, phase.report, removed=removed)
-    if not should_configure or built.exit_code == Interrupted.exit_code:
-        return report
-    if built.ended:
-        terminal.show_build_result(built)
-    try:
-        options, configured = phase.finish(built)
-        report = replace(report, configure=configured)
-        if configured.exit_code or not (configured.hosts or options.skip):
-            return report
-        options = replace(options, skip=frozenset())  # the hosts that were not configured are the ones to reimage
-        if hosts.reimage and not report.exit_code:
-            report = replace(report, reimage=maintenance.reimage(options))
-        if hosts.patch and not report.exit_code:
-            report = replace(report, patch=maintenance.patch(options))
-    except GovcloudError as error:
-        if isinstance(error, Interrupted) or not (built.messages or report.configure):
-            raise
-        return replace(report, halt_error=error)
-    if build.until == "configure" or any(phase and phase.exit_code for phase in (report.reimage, report.patch)):
-        return report
-    return replace(report, verify=run_smoke_tests(path, terminal))
-
-
-class _ConfigurePhase:
-    """Configures the hosts once: during the build if their stacks finish early, otherwise after it."""
-
-    def __init__(self, maintenance: Maintenance, build: RunOptions, hosts: HostOptions) -> None:
-        self._maintenance, self._build, self._hosts = maintenance, build, hosts
-        self._result: tuple[ConfigureOptions, ConfigureReport] | GovcloudError | None = None
-
-    @property
-    def report(self) -> ConfigureReport | None:
-        """The report of a configuration that ran during the build."""
-        return self._result[1] if isinstance(self._result, tuple) else None
-
-    def run_during_build(self, stop: Event, push_state: PushState) -> None:
-        """Configure the hosts under the build's lock. An error is kept for `finish`, so that the build can end."""
-        from playbooks.controller.configure import configure_with_lock
-        from topology.load import load_cloud
-
-        path, terminal = self._maintenance.path, self._maintenance.terminal
-        try:
-            options = self._build_options(load_cloud(path).name, is_confirmed=True)
-            self._result = options, configure_with_lock(path, options, terminal, stop, push_state)
-        except GovcloudError as error:
-            self._result = error
-
-    def finish(self, built: RunReport) -> tuple[ConfigureOptions, ConfigureReport]:
-        """Configure the hosts unless that happened during the build, and return the options used and the report."""
-        from playbooks.controller.configure import configure
-        from stacks.rollout.deployed_topology import lock_and_save_topology
-
-        if isinstance(self._result, GovcloudError):
-            raise self._result
-        if self._result:
-            return self._result
-        options = replace(self._build_options(built.cloud, is_confirmed=bool(built.ended)), again=built.waiting)
-        report = configure(self._maintenance.path, options, self._maintenance.terminal)
-        if self._maintenance.workspace and not options.yes:  # the user has only now confirmed the topology
-            lock_and_save_topology(self._maintenance.workspace, self._maintenance.terminal.note)
-        return options, report
-
-    def _build_options(self, cloud: str, *, is_confirmed: bool) -> ConfigureOptions:
-        """Inspect the running hosts. A user who has confirmed the build is not asked again."""
-        from playbooks.controller.selection import ConfigureOptions
-
-        build, hosts = self._build, self._hosts
-        return ConfigureOptions(
-            hosts.limit,
-            build.sites,
-            build.refresh,
-            build.yes or is_confirmed,
-            hosts.move_data,
-            to_patch=self._maintenance.inspect_running_hosts(cloud),
-            skip=self._maintenance.find_hosts_on_other_release() if hosts.reimage else frozenset(),
-            retire_data=hosts.retire_data,
+    def __init__(self, cloud: DeployedCloud, options: RunOptions, hosts: HostOptions, terminal: DeployTerminal) -> None:
+        self._cloud, self._options, self._hosts, self._terminal = cloud, options, hosts, terminal
+        self._services = list_selected_services(cloud.cloud, options)
+        limit = hosts.limit or self._services or ()
+        self._selection = ConfigureOptions(
+            limit, options.sites, options.refresh, move_data=hosts.move_data, retire_data=hosts.retire_data
         )
+        # An empty limit selects every host, which departments without hosts must not do.
+        self.configures_hosts = options.until != "build" and bool(limit or not options.departments)
+        self.configured_during_build: ConfigureReport | None = None
+        self._error_during_build: GovcloudError | None = None
+        self._on_other_release = frozenset[str]()
+
+    def prune(self) -> list[dict[str, str]]:
+        """Delete the resources that the topology does not declare, and return them."""
+        cloud, options = self._cloud, self._options
+        if not should_prune(options):
+            return []
+        # Pruning comes before `check`, and must not be the first change of a run that is then refused.
+        try_pull_state(cloud.home, cloud.note)
+        plan_data_changes(cloud.cloud, cloud.home, self._hosts.retire_data).require_allowed()
+        return [asdict(resource) for resource in prune(cloud.build_workspace(options.sites), options, self._terminal)]
+
+    def check(self, workspace: Workspace) -> None:
+        """Raise GateRefused if the deployment would break an RPO of 0, drop application data or fail the preflight."""
+        cloud = self._cloud
+        require_achievable_rpo(cloud.cloud)
+        require_correct_approvers(workspace, cloud.note)
+        forget_destroyed_data(cloud.home)
+        data = plan_data_changes(cloud.cloud, cloud.home, self._hosts.retire_data)
+        data.require_allowed()
+        for change in data.changes:
+            subject, outcome = f"{change.data.name} ({change.data.application})", OUTCOME_DESCRIPTIONS[change.outcome]
+            cloud.note(Text(f"{subject} will be {outcome.en}", f"{subject} 将{outcome.zh}"))
+        for default in list_changed_defaults(cloud):
+            cloud.note(default.message)
+        require_deployable(workspace)
+
+    def prepare_hosts(self, build: StackBuild) -> None:
+        """Reclaim etcd space and switch over primaries that were removed from the topology, before any server stops."""
+        if build.needs_whole_cloud and self._services != () and has_hosts(self._cloud):
+            reclaim_all_etcd_space(self._cloud)
+            switch_over_removed_primaries(self._cloud, self._services)
+
+    def configure_during_build(self, build: StackBuild) -> None:
+        """Configure the hosts under the build's lock. An error is kept for `configure`, so that the build can end."""
+        try:
+            options = replace(self._inspect_hosts(), yes=True)
+            self.configured_during_build = configure_with_lock(
+                self._cloud, options, self._terminal, build.stop, build.push_state
+            )
+        except GovcloudError as error:
+            self._error_during_build = error
+
+    def configure(self, report: DeployReport, workspace: Workspace) -> None:
+        """Configure the hosts, unless that happened during the build. A confirmed build is not asked about again."""
+        if report.build.ended:
+            self._terminal.show_build_result(report.build)
+        if self._error_during_build:
+            raise self._error_during_build
+        if report.configure:
+            return
+        is_confirmed = self._options.yes or bool(report.build.ended)
+        options = replace(self._inspect_hosts(), yes=is_confirmed, again=report.build.waiting)
+        configured = configure(self._cloud, options, self._terminal)
+        if not is_confirmed:  # the user has only now confirmed the topology
+            lock_and_save_topology(workspace, self._cloud.note)
+        report.configure = configured
+
+    def reimage(self, report: DeployReport) -> None:
+        if self._hosts.reimage and self._has_configured_hosts(report) and not report.exit_code:
+            chosen = hosts_within_limit(self._cloud.inventory, self._selection)
+            report.reimage = reimage_hosts(self._cloud, chosen, self._terminal, yes=self._options.yes)
+
+    def patch(self, report: DeployReport) -> None:
+        if self._hosts.patch and self._has_configured_hosts(report) and not report.exit_code:
+            chosen = hosts_within_limit(self._cloud.inventory, self._selection)
+            report.patch = patch_hosts(self._cloud, chosen, self._terminal, yes=self._options.yes)
+
+    def verify(self, report: DeployReport) -> None:
+        """Run the smoke tests, unless a phase on the hosts failed. A stack that failed does not prevent them."""
+        has_failed = any(one and one.exit_code for one in (report.halt_error, report.reimage, report.patch))
+        if self._options.until != "configure" and self._has_configured_hosts(report) and not has_failed:
+            report.verify = run_smoke_tests(self._cloud)
+
+    def _has_configured_hosts(self, report: DeployReport) -> bool:
+        """Return whether the configuration succeeded, and there are hosts, if only those left to the reimaging."""
+        configured = report.configure
+        return bool(configured and not configured.exit_code and (configured.hosts or self._on_other_release))
+
+    def _inspect_hosts(self) -> ConfigureOptions:
+        """Reclaim the space of a full etcd, and return the options that depend on what the hosts have installed."""
+        cloud = self._cloud
+        cloud.refresh()  # the build has changed the servers
+        if not has_hosts(cloud):
+            return self._selection
+        reclaim_all_etcd_space(cloud)
+        readings = probe_configured_hosts(cloud, read_host)
+        if self._hosts.reimage:
+            self._on_other_release = frozenset(find_release_mismatches(cloud.registry, readings))
+        to_patch = frozenset(build_host_maintenance_view(cloud.configured_fleet, readings).hosts_to_patch)
+        return replace(self._selection, to_patch=to_patch, skip=self._on_other_release)
 
 
-def _list_selected_services(path: Path, options: RunOptions) -> tuple[str, ...] | None:
-    """Return the selected departments' services that have hosts, or None if all departments are selected."""
-    if not options.departments:
-        return None
-    from stacks.rollout.workspace import select_departments
-    from topology.load import load_cloud
-
-    cloud = load_cloud(path)
-    owners = select_departments(cloud, options.departments)
-    return tuple(
-        name for name, one in cloud.services.items() if one.department in owners and any(one.placement.values())
-    )
+@contextmanager
+def _keep_results_on_error(report: DeployReport) -> Iterator[None]:
+    """Put an error of the block into the report, if that has errors or host results which the user must still see."""
+    try:
+        yield
+    except GovcloudError as error:
+        if isinstance(error, Interrupted) or not (report.build.messages or report.configure):
+            raise
+        report.halt_error = error
 
 
-def run_smoke_tests(path: Path, terminal: DeployTerminal) -> VerifyReport | None:
+def run_smoke_tests(cloud: DeployedCloud) -> VerifyReport | None:
     """Smoke-test every service whose hosts are all configured. Return None if there is no such service."""
-    from health.probes.host_commands import create_host_runner
-    from health.smoke_tests.verify import verify_services
-    from operations.maintenance.deployed_cloud import DeployedCloud
-    from playbooks.controller.configured import configured_services
-
-    cloud = DeployedCloud(path, terminal.note)
-    if cloud.credentials is None or not (services := configured_services(cloud.inventory)):
+    credentials = build_probe_credentials(cloud)
+    if credentials is None or not (services := configured_services(cloud.inventory)):
         return None
     variables, runner = cloud.inventory.inventory.variables, create_host_runner(cloud.inventory)
-    return verify_services(variables, cloud.credentials, only=services, run_on_host=runner)
+    return verify_services(variables, credentials, only=services, run_on_host=runner)
 
 
 def require_achievable_rpo(cloud: Cloud) -> None:
     """Raise GateRefused for a setting that contradicts `rpo: 0s`. Recovery must still load such a topology."""
-    from topology.review.context import ReviewContext
-    from topology.review.objectives import find_zero_rpo_contradictions
-
     for problem in find_zero_rpo_contradictions(ReviewContext(cloud)):
         where = ".".join(map(str, problem.path))
         raise GateRefused(problem.message, code="rpo-contradicted", where=where, fix=problem.fix)
-
-
-@dataclass
-class Maintenance:
-    """Maintenance of running hosts during `plan` and `deploy`: rolling changes, reimaging, patching and pruning."""
-
-    path: Path
-    terminal: DeployTerminal
-    yes: bool = False
-    workspace: Workspace | None = None  # the topology being deployed, once it has passed the gate
-
-    def require_deployable(self, retire_data: frozenset[str], workspace: Workspace) -> None:
-        """Raise GateRefused if the deployment would drop application data, break an RPO of 0 or fail the preflight.
-
-        Data that `retire_data` names may be dropped from the topology.
-        """
-        from health.preflight.preflight import require_deployable
-        from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
-        from stacks.rollout.deployed_topology import require_correct_approvers
-
-        require_achievable_rpo(workspace.cloud)
-        require_correct_approvers(workspace, self.terminal.note)
-        forget_destroyed_data(workspace.home)
-        data = plan_data_changes(workspace.cloud, workspace.home, retire_data)
-        data.require_allowed()
-        for change in data.changes:
-            subject, outcome = f"{change.data.name} ({change.data.application})", OUTCOME_DESCRIPTIONS[change.outcome]
-            self.terminal.note(Text(f"{subject} will be {outcome.en}", f"{subject} 将{outcome.zh}"))
-        for default in self._find_changed_defaults():
-            self.terminal.note(default.message)
-        require_deployable(workspace)
-        self.workspace = workspace
-
-    def plan_data(self, retire_data: frozenset[str]) -> DataPlan:
-        """Return what a deployment would do with the existing databases and S3 accounts of the applications."""
-        from govcloud.home import get_state_directory
-        from playbooks.controller.application_data import plan_data_changes
-        from stacks.store.sharing import try_pull_state
-        from topology.load import load_cloud
-
-        cloud = load_cloud(self.path)
-        home = get_state_directory(cloud.name, os.environ)
-        try_pull_state(home, self.terminal.note)
-        return plan_data_changes(cloud, home, retire_data)
-
-    def select_next_server(self, service: str, servers: Sequence[str], stop: Event) -> str:
-        """Wait until a rolling change can safely stop another server of the service, and return that server's name."""
-        return self._restart_coordinator(service, servers, stop)
-
-    def prepare(self, cloud: str, services: tuple[str, ...] | None = None) -> None:
-        """Reclaim etcd space and switch over primaries that were removed from the topology, before any server stops."""
-        if services != () and _has_hosts(cloud):
-            from operations.maintenance.etcd_space import reclaim_all_etcd_space
-            from operations.maintenance.switchover import switch_over_removed_primaries
-
-            running = self._open_cloud()
-            reclaim_all_etcd_space(running)
-            switch_over_removed_primaries(running, services)
-
-    def inspect_running_hosts(self, cloud: str) -> frozenset[str]:
-        """Reclaim the space of a full etcd, and return the hosts that have outdated packages."""
-        if not _has_hosts(cloud):
-            return frozenset()
-        from health.probes.exporter import read_host
-        from health.status.upkeep import build_host_maintenance_view
-        from operations.maintenance.etcd_space import reclaim_all_etcd_space
-
-        running = self._open_cloud()
-        reclaim_all_etcd_space(running)
-        return frozenset(build_host_maintenance_view(running.fleet, running.read(read_host)).hosts_to_patch)
-
-    def find_hosts_on_other_release(self) -> frozenset[str]:
-        from health.probes.exporter import read_host
-        from operations.maintenance.reimage import find_release_mismatches
-
-        cloud = self._open_cloud()
-        return frozenset(find_release_mismatches(cloud.inventory.registry, cloud.read(read_host)))
-
-    def reimage(self, options: ConfigureOptions) -> HostRollout:
-        from operations.maintenance.reimage import reimage_hosts
-        from playbooks.controller.selection import hosts_within_limit
-
-        cloud = self._open_cloud()
-        return reimage_hosts(cloud, hosts_within_limit(cloud.inventory, options), self.terminal, self.confirm)
-
-    def patch(self, options: ConfigureOptions) -> HostRollout | None:
-        from operations.maintenance.patches import patch_hosts
-        from playbooks.controller.selection import hosts_within_limit
-
-        cloud = self._open_cloud()
-        return patch_hosts(cloud, hosts_within_limit(cloud.inventory, options), self.confirm)
-
-    def prune(
-        self, options: RunOptions, *, dry_run: bool = False, retire_data: frozenset[str] = frozenset()
-    ) -> list[dict[str, str]]:
-        """With --refresh, delete the resources that the topology does not declare, and return them.
-
-        With `dry_run`, only return them. Do nothing without --refresh, or with --department: the search covers
-        whole sites.
-        """
-        if not options.refresh or options.departments:
-            return []
-        from stacks.rollout.prune import prune
-
-        if not dry_run:  # pruning comes before the build's gate, and must not be the first change of a refused run
-            self.plan_data(retire_data).require_allowed()
-        return [
-            asdict(resource) for resource in prune(self.path, options, self.terminal, None if dry_run else self.confirm)
-        ]
-
-    def build_plan(
-        self, stacks: PlanReport, options: RunOptions, retire_data: frozenset[str] = frozenset()
-    ) -> DeploymentPlan:
-        """Return the full deployment plan: changes to stacks, hosts and data, and undeclared resources to delete."""
-        data, hosts = self.plan_data(retire_data), self._plan_host_changes(stacks.cloud, options)
-        removed, defaults = self.prune(options, dry_run=True), self._find_changed_defaults()
-        return DeploymentPlan(stacks, hosts, removed, data.changes, data.refusal, defaults)
-
-    def _find_changed_defaults(self) -> list[ChangedDefault]:
-        from govcloud.home import get_state_directory
-        from stacks.rollout.deployed_topology import find_changed_defaults
-        from topology.load import load_cloud
-
-        cloud = load_cloud(self.path)
-        state_folder = get_state_directory(cloud.name, os.environ).folder
-        return find_changed_defaults(cloud, state_folder) if _has_hosts(cloud.name) else []
-
-    def _plan_host_changes(self, cloud: str, options: RunOptions) -> list[dict[str, Any]] | None:
-        if not _has_hosts(cloud) or (services := _list_selected_services(self.path, options)) == ():
-            return []
-        from operations.maintenance.host_impact import predict_host_impacts
-
-        try:
-            impacts = predict_host_impacts(self._open_cloud(), options.sites)
-            return [impact.document() for impact in impacts if services is None or impact.service in services]
-        except GovcloudError as error:
-            self.terminal.note(
-                Text(f"could not plan host changes: {error.what.en}", f"未能规划主机变更：{error.what.zh}")
-            )
-            return None
-
-    def confirm(self, what: Text) -> None:
-        """Ask the user to confirm the action `what`, unless --yes was given. Raise GateRefused if the user declines."""
-        if self.yes:
-            self.terminal.note(what)
-        elif not self.terminal.confirm(Text(f"{what.en}. Type yes to continue:", f"{what.zh}。输入 yes 继续："), "yes"):
-            raise GateRefused(Text(f"not confirmed: {what.en}", f"未确认：{what.zh}"), code="not-confirmed")
-
-    @cached_property
-    def _restart_coordinator(self) -> RestartCoordinator:
-        from operations.maintenance.restart_order import RestartCoordinator
-
-        return RestartCoordinator(self._open_cloud())
-
-    def _open_cloud(self) -> DeployedCloud:
-        """Return a freshly loaded view of the cloud, because each deployment phase changes its servers and hosts."""
-        from operations.maintenance.deployed_cloud import DeployedCloud
-
-        return DeployedCloud(self.path, self.terminal.note)
-
-
-def _has_hosts(cloud: str) -> bool:
-    from govcloud.home import get_state_directory
-    from inventories.vault import SECRETS_FILE
-
-    return (get_state_directory(cloud, os.environ).folder / SECRETS_FILE).exists()

@@ -10,7 +10,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
-from pathlib import Path
 from threading import Event
 from typing import Any
 
@@ -18,7 +17,6 @@ from dr_drills.drills.runs import get_drills_directory, require_no_open_run
 from dr_drills.evidence.journal.etcd_client import build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
-from govcloud.home import get_state_directory
 from govcloud.parallel import call_parallel
 from govcloud.text import Text, abbreviate_names
 from health.probes.host_commands import create_host_runner
@@ -26,15 +24,15 @@ from inventories.ansible import UNSAFE
 from inventories.applications import APPLICATIONS_VARIABLE
 from inventories.credentials import CloudSecrets, list_secret_strings
 from inventories.fences import FENCE_TABLE_PREFIX
-from inventories.fleet import Fleet
 from inventories.loading import LoadedInventory
 from inventories.operator_credentials import open_vault
 from inventories.renewal import renew_expiring
-from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.observe import build_probe_credentials
 from operations.maintenance.rollout import raise_if_stopped
 from playbooks.controller.application_data import plan_data_changes
 from playbooks.controller.configure import build_secret_variables, require_bundle
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts, HostConfigRecord, HostConfigStatus
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.leftovers import clear_leftovers
 from playbooks.controller.login import HostAccessBackends, check_logins
 from playbooks.controller.plays import read_plays
@@ -43,9 +41,7 @@ from stacks.rollout.deployed_topology import collect_topology_files, read_deploy
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.records import BuildResult
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.workspace import open_workspace
 from topology.derived.service_kind import list_databases
-from topology.load import cloud_of, read
 
 COMMAND = "ansible-playbook"
 LIST_FENCES = ("sh", "-c", "! command -v nft || nft list tables")  # An interrupted first run may not have installed it.
@@ -91,27 +87,26 @@ class PlaybookRun:
 
 
 @contextmanager
-def prepare_playbook_run(path: Path, request: PlaybookRequest, note: Note) -> Iterator[PlaybookRun]:
+def prepare_playbook_run(cloud: DeployedCloud, request: PlaybookRequest) -> Iterator[PlaybookRun]:
     """Hold the cloud's lock during the block. A refused run and a check run store no secrets.
 
     Raises:
-        TopologyInvalid, InputInvalid: the topology or the passphrase is wrong, or the bundle is missing.
+        InputInvalid: the passphrase is wrong, or the bundle is missing.
         GateRefused: another command is running, a recovery is incomplete, or the change needs `govcloud deploy`.
     """
-    home = get_state_directory(cloud_of(read(path, with_programs=True)).name, os.environ)
+    home, note = cloud.home, cloud.note
     with lock_cloud(home, COMMAND, note, needed=not request.is_check) as (stop, push_state):
-        cloud = DeployedCloud(path, note)
         loaded, entries = cloud.inventory, cloud.configured.read()
         vault = open_vault(loaded, os.environ, note)
         credentials = renew_expiring(loaded.registry, stored := vault.read(entries), datetime.now(UTC))
         variables = build_secret_variables(loaded, credentials) | _SUPPLIED_VARIABLES
-        require_bundle(loaded, path)
+        require_bundle(loaded, cloud.path)
         _require_current_inventory(loaded, request, variables.keys())
         servers, data = loaded.deployed.servers, plan_data_changes(loaded.cloud, home)
         configured = [host for host, entry in entries.items() if entry.server == servers.get(host)]
         for require in (
             partial(require_no_open_run, get_drills_directory(home)),
-            partial(_require_built_topology, path),
+            partial(_require_built_topology, cloud),
             partial(_require_no_rotation, stored, credentials),
             data.require_allowed,
             partial(_require_no_running_plan, cloud),
@@ -171,9 +166,9 @@ def _require_current_inventory(loaded: LoadedInventory, request: PlaybookRequest
         )
 
 
-def _require_built_topology(path: Path) -> None:
+def _require_built_topology(cloud: DeployedCloud) -> None:
     """Only `deploy` checks a change, moves primaries off removed servers, and shares the topology with the DR site."""
-    workspace = open_workspace(path, os.environ)
+    workspace = cloud.build_workspace()
     deployed = read_deployed_files(workspace.home.folder)
     changed = [name for name, content in collect_topology_files(workspace)[0].items() if deployed.get(name) != content]
     built = {
@@ -182,7 +177,7 @@ def _require_built_topology(path: Path) -> None:
     }
     changed += sorted({stack for stack, _ in built ^ {(shard.stack, shard.digest) for shard in workspace.shards}})
     if changed:
-        names, command = abbreviate_names(changed), f"`govcloud deploy {path} --until build`"
+        names, command = abbreviate_names(changed), f"`govcloud deploy {cloud.path} --until build`"
         raise GateRefused(
             Text(f"the topology has changes that are not built: {names.en}", f"拓扑有尚未构建的变更：{names.zh}"),
             code="topology-not-built",
@@ -204,10 +199,9 @@ def _require_no_rotation(stored: CloudSecrets | None, credentials: CloudSecrets)
 
 def _require_no_running_plan(cloud: DeployedCloud) -> None:
     """A recovery may run without the state backend's lock. An etcd that is down is ignored, so it can be repaired."""
-    if cloud.credentials is None:
+    if (credentials := build_probe_credentials(cloud)) is None:
         return
-    fleet = Fleet.from_variables(cloud.inventory.inventory.variables)
-    for etcd in build_etcd_clients(fleet, cloud.credentials):
+    for etcd in build_etcd_clients(cloud.fleet, credentials):
         with suppress(OutsideFailed):
             if etcd.get_key(DRILL_LOCK_KEY):
                 raise GateRefused(

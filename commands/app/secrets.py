@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Iterator, Sequence
 from getpass import getpass
@@ -20,9 +19,9 @@ STDIN = Path("-")
 def output_credentials(console: Console, path: Path, name: str, folder: Path | None) -> None:
     """Print an application's connection details and secrets, or write them to `folder` and print the file names."""
     from inventories.application_access import read_connection_details, write_access_files
-    from inventories.loading import open_inventory
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    loaded = open_inventory(path, os.environ, console.note)
+    loaded = open_cloud(path, console.note).inventory
     if folder:
         written = write_access_files(loaded, name, folder, console.note)
         for file in written:
@@ -61,10 +60,10 @@ def read_secret_option(console: Console, file: Path | None, *, rotate: bool) -> 
 def change_secret(console: Console, path: Path, name: str, need: str, value: str | None, *, yes: bool) -> None:
     """Store a new secret for one entry of an application's `needs`. If `value` is None, a random one is generated."""
     from inventories.application_access import set_application_secret
-    from inventories.loading import open_inventory
+    from playbooks.controller.deployed_cloud import open_cloud
     from topology.derived.applications import find_application
 
-    loaded = open_inventory(path, os.environ, console.note)
+    loaded = open_cloud(path, console.note).inventory
     application = find_application(loaded.cloud, name)
     declared = application.spec.needs.get(need) if application else None
     if declared and declared.secret == "generated" and not yes:  # noqa: S105 - the kind of the secret, not its value
@@ -94,10 +93,10 @@ def _confirm_replacement(console: Console, name: str, need: str) -> None:
 def change_certificate(console: Console, path: Path, name: str, chain_file: Path, key_file: Path) -> None:
     """Store the certificate chain and the private key for an application's own domain."""
     from inventories.application_access import set_application_certificate
-    from inventories.loading import open_inventory
+    from playbooks.controller.deployed_cloud import open_cloud
 
     chain, key = _read_text(chain_file), _read_text(key_file)
-    loaded = open_inventory(path, os.environ, console.note)
+    loaded = open_cloud(path, console.note).inventory
     print_stored(console, path, set_application_certificate(loaded, name, chain, key, console.note))
 
 

@@ -20,8 +20,9 @@ if TYPE_CHECKING:
 def output_inventory(console: Console, path: Path, *, listing: bool, host: str | None, out: Path | None) -> None:
     """Print the Ansible inventory, or one host's variables, as JSON; or export addresses and SSH keys to `out`."""
     from inventories.ansible import mark_unsafe, render_host_variables, render_script_inventory
-    from inventories.loading import open_inventory
+    from inventories.loading import open_inventory_for_hosts
     from inventories.process_dirs import find_calling_process
+    from playbooks.controller.deployed_cloud import open_cloud
     from playbooks.controller.find_bundle import find_bundle
 
     if [listing, host is not None, out is not None].count(True) != 1:
@@ -33,11 +34,13 @@ def output_inventory(console: Console, path: Path, *, listing: bool, host: str |
             code="inventory-mode-required",
             fix=Text(f"govcloud inventory {path} --list", f"govcloud inventory {path} --list"),
         )
+    cloud = open_cloud(path, console.note, find_bundle)
     if out is not None:
-        _export_folder(console, open_inventory(path, os.environ, console.note, find_bundle), out)
+        _export_folder(console, cloud.inventory, out)
         return
     # Ansible connects after this command exits, so the SSH access must belong to the calling process.
-    opened = open_inventory(path, os.environ, console.note, find_bundle, owner=find_calling_process())
+    owner = find_calling_process()
+    opened = open_inventory_for_hosts(cloud.registry, path, os.environ, console.note, find_bundle, owner=owner)
     if host is None:
         _warn_unusable_jump_hosts(console, opened.ssh_targets.values())
         found = render_script_inventory(opened.inventory, opened.ssh_targets)

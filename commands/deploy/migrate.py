@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 from pathlib import Path
 
-from commands.deploy.plays import create_play_terminal
+from commands.terminal import create_terminal
 from govcloud.console import Console, Table
 from govcloud.errors import WrongUsage
 from govcloud.text import Text
@@ -14,9 +14,9 @@ COLUMNS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两
 
 
 def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, cancel: bool, yes: bool) -> None:
-    from operations.deploy import Maintenance
     from operations.maintenance import migrate as steps
     from operations.maintenance.online_migration import choose_actions, find_migration_flow, migrate_online
+    from stacks.rollout.terminal import confirm_action
     from topology.load import load_cloud
 
     if cut_over and cancel:
@@ -31,7 +31,7 @@ def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, 
     def confirm_downtime() -> None:
         if cut_over:
             downtime_warning = Text(f"{app} will be down until the next deployment", f"{app} 将停止服务，直至下次部署")
-            Maintenance(path, create_play_terminal(console), yes).confirm(downtime_warning)
+            confirm_action(create_terminal(console), downtime_warning, yes=yes)
 
     if flow := find_migration_flow(cloud, database, {source, to}):
         confirm_downtime()

@@ -19,12 +19,15 @@ def hold_lock(console: Console, topology: str, link: Path, ansible_pid: int) -> 
     from inventories.process_dirs import own_process_dir, read_process_start_time
     from inventories.runtime import write_private
     from operations.plain_ansible import PlaybookRequest, prepare_playbook_run
+    from playbooks.controller.deployed_cloud import open_cloud
+    from playbooks.controller.find_bundle import find_bundle
     from playbooks.controller.plugin_processes import GUARDS_FILE, POLL_SECONDS, RELEASE_FILE, VARIABLES_FILE
 
     started, request = read_process_start_time(ansible_pid), PlaybookRequest(**json.load(sys.stdin))
     path = Path(topology or str(choose_topology(console, DefaultTopology.REQUIRED)))
+    cloud = open_cloud(path, console.note, find_bundle, with_programs=True)
     with ExitStack() as locks:
-        run = locks.enter_context(prepare_playbook_run(path, request, console.note))
+        run = locks.enter_context(prepare_playbook_run(cloud, request))
         if request.is_check:
             locks.close()  # An audit must not delay a recovery.
         folder = own_process_dir(run.inventory.folder)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,6 +14,7 @@ from topology.language.labels import VERDICTS
 if TYPE_CHECKING:
     from health.preflight.check import PreflightResult
     from health.preflight.report import PreflightReport
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 MAX_DETAIL_LENGTH = 24
 """Maximum length of the observed value that is shown next to a passed check."""
@@ -23,24 +23,24 @@ MAX_DETAIL_LENGTH = 24
 def run_preflight(console: Console, path: Path, sites: tuple[str, ...], *, trial: bool) -> int:
     """Run the preflight checks, print the results and return the exit code."""
     from health.preflight.preflight import run_preflight
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    report = run_preflight(path, sites, create_terminal(console), trial=trial)
+    cloud = open_cloud(path, console.note)
+    report = run_preflight(cloud, sites, create_terminal(console), trial=trial)
     code = console.print_report(report, preflight_tables)
     for detail in report.list_problems():
         console.say(detail.text())
     for text in (*report.list_waivers(), *report.list_notes()):
         console.say(text)
     if trial:
-        record_reader_results(console, path, report)
+        record_reader_results(cloud, report)
     return code
 
 
-def record_reader_results(console: Console, path: Path, report: PreflightReport) -> None:
+def record_reader_results(cloud: DeployedCloud, report: PreflightReport) -> None:
     """Save where the supervisors' role is read-only, so that the next deployment grants or revokes it."""
-    from govcloud.home import get_state_directory
     from stacks.reader_role import READER_CHECK_ID, record_reader_trials
     from stacks.rollout.locking import lock_cloud
-    from topology.load import load_cloud
 
     has_passed = {
         site: result.verdict == "pass"
@@ -48,10 +48,9 @@ def record_reader_results(console: Console, path: Path, report: PreflightReport)
         for result in results
         if result.check.id == READER_CHECK_ID and result.verdict in {"pass", "fail"}
     }
-    cloud = load_cloud(path)
-    if has_passed and cloud.duties.supervise:
-        with lock_cloud(home := get_state_directory(cloud.name, os.environ), "govcloud preflight", console.note):
-            record_reader_trials(cloud, home, has_passed)
+    if has_passed and cloud.cloud.duties.supervise:
+        with lock_cloud(cloud.home, "govcloud preflight", cloud.note):
+            record_reader_trials(cloud.cloud, cloud.home, has_passed)
 
 
 def preflight_tables(report: PreflightReport) -> Iterator[Table]:

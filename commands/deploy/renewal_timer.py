@@ -11,7 +11,6 @@ from govcloud.console import Console
 from govcloud.errors import GovcloudError
 from govcloud.files import write_atomically
 from govcloud.text import Text
-from topology.load import load_cloud
 from topology.model import Cloud
 
 UNITS, SYSTEMD_MARKER = Path("/etc/systemd/system"), Path("/run/systemd/system")
@@ -19,14 +18,13 @@ SWITCH_VARIABLE = "GOVCLOUD_RENEWAL_TIMER"
 TIMEOUT_S = 900
 
 
-def install_renewal_timer(console: Console, path: Path) -> None:
+def install_renewal_timer(console: Console, cloud: Cloud, path: Path) -> None:
     """Enable the timer and run its service once, or say why that is impossible. Labs get no timer.
 
     A failure does not fail the deployment, which has just renewed the certificates itself.
     """
     from inventories.certificates import RENEW_DAYS
 
-    cloud = load_cloud(path)
     if not _wants_timer(cloud):
         return
     name = _name_unit(cloud)
@@ -55,9 +53,8 @@ def install_renewal_timer(console: Console, path: Path) -> None:
         )
 
 
-def remove_renewal_timer(path: Path) -> None:
+def remove_renewal_timer(cloud: Cloud) -> None:
     """Remove the timer of a destroyed cloud, if this account may."""
-    cloud = load_cloud(path)
     timer = UNITS / f"{_name_unit(cloud)}.timer"
     if _wants_timer(cloud) and SYSTEMD_MARKER.is_dir() and timer.exists() and os.access(UNITS, os.W_OK):
         _run_systemctl("disable", "--now", timer.name)

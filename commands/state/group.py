@@ -27,8 +27,9 @@ NewBackendUrl = Annotated[str, typer.Option("--to", metavar="STORE", help=_TO_HE
 def state_list(console: Console, path: o.TopologyOrAll = None) -> int:
     from commands.tables import stack_tables
     from stacks.rollout.states import list_states
+    from topology.load import load_cloud
 
-    return console.print_report(list_states(path), stack_tables)
+    return console.print_report(list_states(load_cloud(path).name if path else None), stack_tables)
 
 
 @command(state, "export", "state")
@@ -74,8 +75,9 @@ def state_recover(
 def state_verify(console: Console, path: o.TopologyOrAll = None) -> int:
     from commands.tables import verify_tables
     from stacks.rollout.states import verify_states
+    from topology.load import load_cloud
 
-    return console.print_report(verify_states(path), verify_tables)
+    return console.print_report(verify_states(load_cloud(path).name if path else None), verify_tables)
 
 
 @command(state, "sync", "state")

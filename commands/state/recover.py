@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
@@ -28,16 +27,16 @@ _ORPHAN_COLUMNS = (
 
 def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], terminal: Terminal) -> RecoverReport:
     """Rebuild the Pulumi state from the sites' resources. Warn if the secrets file must be restored from a backup."""
-    from govcloud.home import get_state_directory
     from inventories.vault import SECRETS_FILE
+    from playbooks.controller.deployed_cloud import open_cloud
     from stacks.rollout.private_keys import read_private_key
     from stacks.rollout.recover import RecoverInputs
     from stacks.rollout.recover import recover as rebuild
-    from topology.load import load_cloud
 
-    home = get_state_directory(load_cloud(path).name, os.environ)
+    cloud = open_cloud(path, terminal.note)
+    home = cloud.home
     found = rebuild(
-        path,
+        cloud.build_workspace(options.sites),
         options,
         terminal,
         RecoverInputs(lambda servers: _mark_hosts_configured(home, servers), [*map(read_private_key, keys)]),

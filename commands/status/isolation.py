@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Iterator
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from govcloud.console import Cell, Console, Table
@@ -14,6 +12,7 @@ from topology.assess.labels import abbreviate_titles
 
 if TYPE_CHECKING:
     from operations.tenant_isolation.check import IsolationReport, PathResult
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 _SUMMARY_COLUMNS = (
     Text("paths", "访问路径"),
@@ -32,11 +31,11 @@ _UNCHECKED_COLUMNS = (Text("servers not checked", "未检查的服务器"), Text
 _PROBE_LABELS = {True: Text("reached", "可达"), False: Text("no answer", "无应答"), None: Text("none", "未探测")}
 
 
-def show_isolation(console: Console, path: Path) -> int:
+def show_isolation(console: Console, cloud: DeployedCloud) -> int:
     """Check the isolation of the tenants, print the result and return the exit code."""
     from operations.tenant_isolation.check import check_isolation
 
-    return console.print_report(check_isolation(path, os.environ, console.note), isolation_tables)
+    return console.print_report(check_isolation(cloud), isolation_tables)
 
 
 def isolation_tables(report: IsolationReport) -> Iterator[Table]:

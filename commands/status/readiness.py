@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from commands.durations import format_duration
@@ -13,6 +12,7 @@ from govcloud.text import Text, abbreviate_names, join_texts
 
 if TYPE_CHECKING:
     from operations.readiness.checks import ReadinessReport
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 _LABELS = {
     "fail": Text("FAIL", "未通过"),
@@ -52,16 +52,16 @@ def require_valid_options(*, readiness: bool, isolation: bool, publish: bool) ->
         )
 
 
-def show_readiness(console: Console, path: Path, *, publish: bool) -> int:
+def show_readiness(console: Console, cloud: DeployedCloud, *, publish: bool) -> int:
     """Run the readiness checks, print the result and return the exit code."""
     from operations.readiness.checks import judge_readiness
     from operations.readiness.evidence import collect_evidence
     from operations.readiness.publish import publish_readiness
 
-    evidence = collect_evidence(path, console.note)
+    evidence = collect_evidence(cloud)
     report = judge_readiness(evidence)
     if publish:
-        publish_readiness(evidence, report, console.note)
+        publish_readiness(cloud, evidence, report)
     return print_readiness(console, report)
 
 

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from importlib import import_module
-from pathlib import Path
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid
 from govcloud.text import Text
@@ -22,12 +20,13 @@ from health.preflight.requirements import SiteRequirements, compute_requirements
 from health.preflight.survey import read_site
 from health.preflight.trial import TrialOutcome, run_trial
 from health.verdicts import Verdict
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import find_bundle
 from stacks.rollout.locking import warn_unverified_tls
 from stacks.rollout.obsolete_state import obsolete_records, records_with_generation
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace
 from stacks.store.sharing import try_pull_state
 from topology.derived.service_kind import get_kind_spec
 
@@ -38,14 +37,16 @@ READER_NOT_TESTED = Text(
 )
 
 
-def run_preflight(source: Path, sites: tuple[str, ...], terminal: Terminal, *, trial: bool = False) -> PreflightReport:
+def run_preflight(
+    cloud: DeployedCloud, sites: tuple[str, ...], terminal: Terminal, *, trial: bool = False
+) -> PreflightReport:
     """Check whether the topology can be deployed at its sites, and return the report.
 
     Nothing is changed unless `trial` is set, which creates and then deletes one test server per site.
     Raises InputInvalid if clouds.yaml or the SSH configuration cannot be used, and GateRefused like `deploy` for a
     service that is fit only for a lab.
     """
-    workspace = open_workspace(source, os.environ, sites)
+    workspace = cloud.build_workspace(sites)
     site_names = ", ".join(workspace.sites)
     terminal.note(Text(f"checking {site_names}", f"正在检查 {site_names}"))
     _refuse_lab_only_services(workspace)

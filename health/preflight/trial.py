@@ -19,15 +19,16 @@ from govcloud.text import Text
 from health.preflight.facts import ReaderTrial, TrialResult
 from health.preflight.reader_trial import list_reader_sites, remove_reader_accounts, try_reader_writes
 from health.preflight.requirements import trial_name
-from inventories.loading import open_inventory
 from inventories.runtime import remove_directory, write_private
+from playbooks.controller.deployed_cloud import DeployedCloud, open_cloud
 from playbooks.controller.login import HostAccessBackends, check_logins
 from stacks.names import zone_network
-from stacks.rollout.deploy import deploy
+from stacks.rollout.deploy import plan_build
 from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
 from stacks.rollout.progress import ProgressBoard
+from stacks.rollout.report import RunReport
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.stop import graceful_stop
 from stacks.rollout.terminal import Terminal
@@ -166,16 +167,25 @@ def _write_trial_files(workspace: Workspace, source: Path, topology: dict[str, A
     write_private(source, yaml.safe_dump(topology, allow_unicode=True, sort_keys=False))
 
 
+def _build_servers(trial: DeployedCloud, sites: tuple[str, ...], quiet: _AutoConfirmTerminal) -> RunReport:
+    with plan_build(trial.build_workspace(sites), RunOptions(sites, yes=True), quiet) as build:
+        if build.stacks:
+            build.confirm()
+            with quiet.watch(build.board):
+                build.apply()
+        return build.report()
+
+
 def _deploy_and_log_in(source: Path, sites: tuple[str, ...], quiet: _AutoConfirmTerminal) -> dict[str, TrialOutcome]:
-    started = time.monotonic()
-    built = deploy(source, RunOptions(sites, yes=True), quiet)
+    started, trial = time.monotonic(), open_cloud(source, quiet.note)
+    built = _build_servers(trial, sites, quiet)
     if built.interrupted:
         raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
     results: dict[str, TrialOutcome] = {}
     for end in built.ended:
         if end.error:
             results.setdefault(end.plan.site, TrialOutcome(end.error, end.error))
-    inventory = open_inventory(source, os.environ, quiet.note)
+    inventory = trial.inventory
     try:
         built_ones = inventory.deployed.servers
         hosts = {h.name: h.site for h in inventory.registry.hosts if h.name in built_ones and h.site not in results}
@@ -205,7 +215,7 @@ def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> Gov
                 reasons.append(error.what)
     if known_stacks(state_dir):
         quiet.note(Text("removing the trial resources", "正在清除试建的资源"))
-        destroyed = destroy(source, RunOptions(yes=True), quiet)
+        destroyed = destroy(open_cloud(source, quiet.note).build_workspace(), RunOptions(yes=True), quiet)
         if known_stacks(state_dir):
             reasons.append(next((message.what for message in destroyed.messages), Text("unknown", "未知")))
     if reasons:

@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
-from pathlib import Path
 from typing import Any
 
 from govcloud.errors import GovcloudError, OutsideFailed
@@ -23,10 +22,11 @@ from inventories.fleet import Fleet
 from inventories.hosts import build_host_registry
 from inventories.loading import use_topology_routes
 from inventories.operator_credentials import issue_operator_credentials
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import find_bundle
 from stacks.budget import cloud_budget
 from stacks.rollout.status import StatusReport, workspace_status
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace
 from topology.derived.links import link_names
 from topology.derived.protection import Protection, list_protection
 
@@ -129,9 +129,9 @@ def load_status_target(workspace: Workspace) -> StatusTarget:
     return StatusTarget(workspace, Fleet.from_variables(derive_inventory(hosts, bundle).variables), keys, trouble)
 
 
-def collect_status(path: Path) -> CloudStatus:
+def collect_status(cloud: DeployedCloud) -> CloudStatus:
     """Probe sites and services concurrently. Unreachable sites fail fast; slow sites get more time."""
-    workspace = open_workspace(path, os.environ)
+    workspace = cloud.build_workspace()
     with ThreadPoolExecutor(1) as pool:
         sites = pool.submit(workspace_status, workspace)
         target = load_status_target(workspace)

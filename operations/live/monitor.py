@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
@@ -27,9 +26,10 @@ from operations.live.poller import Poller
 from operations.live.progress import ProgressReader, RunProgress
 from operations.live.returning_sites import ReturningSites
 from operations.live.saved_writes import SavedWrites, update_saved_writes
+from playbooks.controller.deployed_cloud import open_cloud
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, cloud_budget
 from stacks.rollout.status import StatusReport, workspace_status
-from stacks.rollout.workspace import open_workspace
+from stacks.rollout.workspace import Workspace
 from topology.addressing.ledger import ledger_path, read_ledger
 from topology.language.source import read_sources
 
@@ -41,12 +41,15 @@ STALE_MARGIN_S = 4.0
 
 
 class CloudMonitor:
-    """The newest status, run and history of a cloud. Raises GovcloudError if the topology cannot be loaded."""
+    """The newest status, run and history of a cloud. Raises GovcloudError if the topology cannot be loaded.
+
+    It takes a path because it outlives deployments: it opens the cloud again whenever the topology has changed.
+    """
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self._sources = self._read_sources()
-        self.target = load_status_target(open_workspace(path, os.environ))
+        self.target = load_status_target(self._open_workspace())
         # It stops waiting for a lost primary after one round, so the successor is shown without that delay.
         self._role_caller = AdaptivePoller(ROLE_TIMEOUT_S)
         self.tracker = OutageTracker()
@@ -84,13 +87,16 @@ class CloudMonitor:
         timeouts = ((self.status, ROLE_TIMEOUT_S), (self.probes, 2 * round_s), (self.sites, 2 * round_s))
         return any(one.age_s > one.interval_s + timeout_s + STALE_MARGIN_S for one, timeout_s in timeouts)
 
+    def _open_workspace(self) -> Workspace:
+        return open_cloud(self.path, lambda _: None).build_workspace()
+
     def _read_sources(self) -> object:
         return read_sources(self.path), read_ledger(ledger_path(self.path))
 
     def _reload_target(self) -> StatusTarget:
         """Follow changes of the topology and the secrets, and renew the client certificate."""
         sources = self._read_sources()
-        workspace = self.target.workspace if sources == self._sources else open_workspace(self.path, os.environ)
+        workspace = self.target.workspace if sources == self._sources else self._open_workspace()
         self.target, self._sources = load_status_target(workspace), sources
         return self.target
 

@@ -10,7 +10,8 @@ from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.etcd import EtcdReading, call_etcd, read_etcd, read_quota
 from health.probes.http_client import ProbeClient
-from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.observe import build_probe_credentials, probe_configured_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.budget import SITE_CONNECT_TIMEOUT_S
 
 DEFRAGMENT_TIMEOUT_S = 120.0
@@ -18,17 +19,16 @@ DEFRAGMENT_TIMEOUT_S = 120.0
 
 def reclaim_all_etcd_space(cloud: DeployedCloud) -> None:
     """Reclaim space in each etcd cluster with a NOSPACE alarm. Failures are only logged; the smoke tests catch them."""
-    readings = cloud.read(read_etcd).of(read_etcd)
-    for name, hosts in cloud.fleet.etcd_clusters().items():
+    readings = probe_configured_hosts(cloud, read_etcd).of(read_etcd)
+    for name, hosts in cloud.configured_fleet.etcd_clusters().items():
         members = {
             place.address: reading for place in hosts if isinstance(reading := readings[place.name], EtcdReading)
         }
         if any("NOSPACE" in alarm for reading in members.values() for alarm in reading.alarms):
             cloud.note(Text(f"{name} is out of space: compacting it", f"{name} 空间已满：正在压缩"))
+            client = ProbeClient(build_probe_credentials(cloud), DEFRAGMENT_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S)
             try:
-                reclaim_etcd_space(
-                    ProbeClient(cloud.credentials, DEFRAGMENT_TIMEOUT_S, SITE_CONNECT_TIMEOUT_S), list(members)
-                )
+                reclaim_etcd_space(client, list(members))
             except OutsideFailed as error:
                 cloud.note(Text(f"{name}: {error.what.en}", f"{name}：{error.what.zh}"))
 

@@ -13,9 +13,10 @@ from health.probes.exporter import read_host
 from health.status.upkeep import build_host_maintenance_view
 from inventories.operator_credentials import open_vault
 from inventories.renewal import renew_expiring
-from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.observe import probe_configured_hosts
 from operations.maintenance.reimage import find_release_mismatches
 from playbooks.controller.configured import changed_parts
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.plays import read_plays
 from playbooks.controller.selection import ConfigureOptions, select_hosts
 from topology.assess.server_changes import WritePause, predict_write_pause, serialize_write_pause
@@ -66,8 +67,8 @@ def _list_impacts_by_host(cloud: DeployedCloud) -> Iterator[tuple[str, str]]:
     for host in (host for host in chosen.changed if host in entries):
         parts = changed_parts(entries[host], chosen.digests[host]) or ("settings",)
         yield from ((host, part) for part in parts if part in IMPACT_DESCRIPTIONS)
-    readings = cloud.read(read_host)
-    view = build_host_maintenance_view(cloud.fleet, readings)
+    readings = probe_configured_hosts(cloud, read_host)
+    view = build_host_maintenance_view(cloud.configured_fleet, readings)
     for host in view.hosts_to_patch:
         yield (
             host,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable, Collection
-from contextlib import closing, suppress
+from collections.abc import Collection
+from contextlib import suppress
 from functools import partial
 from threading import Event
 from typing import Any
@@ -16,7 +16,7 @@ from govcloud.parallel import NoAnswer, call_parallel
 from govcloud.text import Text, abbreviate_names
 from health.probes.exporter import read_host
 from health.status.upkeep import build_host_maintenance_view
-from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.observe import probe_configured_hosts
 from operations.maintenance.restart_order import (
     POLL_INTERVAL_S,
     RESTART_TIMEOUT_S,
@@ -24,9 +24,10 @@ from operations.maintenance.restart_order import (
     find_only_unhealthy_server,
 )
 from operations.maintenance.rollout import HostRollout, raise_if_stopped, roll_out_change
-from playbooks.controller.connections import connect_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import record_installed_packages
 from stacks.rollout.locking import lock_cloud
+from stacks.rollout.terminal import Prompter, confirm_action
 
 PATCH_TOOL = "/usr/local/sbin/govcloud-patch"
 PATCH_TIMEOUT_S, COMMAND_TIMEOUT_S = 3600.0, 20.0
@@ -35,11 +36,11 @@ RESYNC_TIMEOUT_S = 120.0
 READ_BOOT_ID = ("cat", "/proc/sys/kernel/random/boot_id")
 
 
-def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable[[Text], None]) -> HostRollout | None:
+def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], terminal: Prompter, *, yes: bool) -> HostRollout | None:
     """Patch the chosen hosts that are outdated; return None if none is. Raises GateRefused if not confirmed."""
-    view, home = build_host_maintenance_view(cloud.fleet, cloud.read(read_host)), cloud.inventory.home
+    view = build_host_maintenance_view(cloud.configured_fleet, probe_configured_hosts(cloud, read_host))
     record_installed_packages(
-        home, ((system.release, *row) for system in view.systems.values() for row in system.packages.items())
+        cloud.home, ((system.release, *row) for system in view.systems.values() for row in system.packages.items())
     )
     if (unreachable := abbreviate_names(host for host in chosen if host not in view.systems)).en:
         cloud.note(
@@ -48,25 +49,26 @@ def patch_hosts(cloud: DeployedCloud, chosen: Collection[str], confirm: Callable
                 f"无法读取以下主机的指标，未检查更新：{unreachable.zh}",
             )
         )
-        # Hosts with an interrupted patch go first, because other services may be waiting for them.
+    # Hosts with an interrupted patch go first, because other services may be waiting for them.
     hosts = sorted((h for h in view.hosts_to_patch if h in chosen), key=lambda h: not view.systems[h].patch_unfinished)
     if not hosts:
         return None
-    with closing(connect_hosts(cloud.inventory)) as ssh:
-        pending = call_parallel(
-            {host: partial(ssh.run, host, (PATCH_TOOL, "pending"), COMMAND_TIMEOUT_S) for host in hosts},
-            COMMAND_TIMEOUT_S,
+    calls = {host: partial(cloud.hosts.run, host, (PATCH_TOOL, "pending"), COMMAND_TIMEOUT_S) for host in hosts}
+    pending = call_parallel(calls, COMMAND_TIMEOUT_S)
+    if (held := abbreviate_names(host for host in hosts if pending[host] == "")).en:
+        cloud.note(
+            Text(f"apt is holding back package upgrades on {held.en}", f"apt 暂缓了以下主机的软件包升级：{held.zh}")
         )
-        if (held := abbreviate_names(host for host in hosts if pending[host] == "")).en:
-            cloud.note(
-                Text(f"apt is holding back package upgrades on {held.en}", f"apt 暂缓了以下主机的软件包升级：{held.zh}")
-            )
-        if not (hosts := [host for host in hosts if pending[host] != ""]):
-            return None
-        confirm(Text(f"patch {len(hosts)} host(s), one at a time", f"逐台更新 {len(hosts)} 台主机"))
-        with lock_cloud(home, "govcloud deploy", cloud.note) as (stop, _):
-            coordinator = RestartCoordinator(cloud, restart_timeout_s=RESYNC_TIMEOUT_S)
-            return roll_out_change(coordinator, hosts, partial(patch_host, coordinator, ssh, stop), stop)
+    if not (hosts := [host for host in hosts if pending[host] != ""]):
+        return None
+    confirm_action(
+        terminal, Text(f"patch {len(hosts)} host(s), one at a time", f"逐台更新 {len(hosts)} 台主机"), yes=yes
+    )
+    with lock_cloud(cloud.home, "govcloud deploy", cloud.note) as (stop, _):
+        coordinator = RestartCoordinator(cloud, restart_timeout_s=RESYNC_TIMEOUT_S)
+        rollout = roll_out_change(coordinator, hosts, partial(patch_host, coordinator, cloud.hosts, stop), stop)
+    cloud.refresh()  # patching many hosts can outlast the operator's certificate
+    return rollout
 
 
 def patch_host(coordinator: RestartCoordinator, ssh: CommandRunner, stop: Event, host: str) -> dict[str, Any]:

@@ -18,14 +18,17 @@ from inventories.hostkeys import KnownHosts
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.loading import KNOWN_HOSTS, stack_output_reader
 from inventories.settings.kinds import KIND_SETTINGS
-from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.observe import probe_configured_hosts
 from operations.maintenance.restart_order import POLL_INTERVAL_S, RestartCoordinator
 from operations.maintenance.rollout import HostRollout, raise_if_stopped, roll_out_change
 from playbooks.controller.configure import ConfigureTerminal, configure_with_lock
 from playbooks.controller.configured import HostConfigStatus
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.selection import ConfigureOptions
 from stacks import names
 from stacks.rollout.locking import lock_cloud
+from stacks.rollout.terminal import confirm_action
+from stacks.rollout.workspace import topology_folder
 from stacks.sites import call_catching_errors, connect
 from stacks.store.sharing import PushState
 from topology.derived.applications import find_application
@@ -45,12 +48,11 @@ def find_outdated_images(cloud: DeployedCloud, chosen: Collection[str]) -> dict[
 
     These are the hosts that run another image or whose server is in Nova's ERROR state. Raises if a site is down.
     """
-    inventory, source = cloud.inventory, cloud.source
-    outputs = cache(
-        stack_output_reader(inventory.home, source if source.is_dir() else source.parent, os.environ, cloud.note)
-    )
+    inventory = cloud.inventory
+    outputs = cache(stack_output_reader(cloud.home, topology_folder(cloud.path), os.environ, cloud.note))
     outdated = {}
-    for host in (host for host in inventory.registry.hosts if host.name in chosen and host.name in cloud.variables):
+    candidates = cloud.configured_variables.keys() & chosen
+    for host in (host for host in inventory.registry.hosts if host.name in candidates):
         images = outputs(names.stack_name(inventory.cloud.name, host.site, names.FOUNDATION))["images"]
         wanted = images[inventory.registry.service(host).image]
         server = _call_nova(cloud, host, lambda nova, id_: nova.get_server(id_))
@@ -108,7 +110,7 @@ def _list_application_blockers(register: HostRegistry, host: PlannedHost) -> Ite
 
 
 def reimage_hosts(
-    cloud: DeployedCloud, chosen: Collection[str], terminal: ConfigureTerminal, confirm: Callable[[Text], None]
+    cloud: DeployedCloud, chosen: Collection[str], terminal: ConfigureTerminal, *, yes: bool
 ) -> HostRollout:
     """Reimage outdated hosts. Raises GateRefused up front if data would be lost or a primary is at the DR site."""
     images, register, coordinator = (
@@ -118,7 +120,7 @@ def reimage_hosts(
     )
     if not images:
         return HostRollout([])
-    readings = cloud.read(read_host).of(read_host)
+    readings = probe_configured_hosts(cloud, read_host).of(read_host)
     for host in images:
         if why := next(list_reimage_blockers(register, register.by_name[host], readings[host]), None):
             fix = Text(
@@ -133,8 +135,9 @@ def reimage_hosts(
             what = Text("the database has no primary at an active site", "该数据库在生产中心没有主库")
             raise GateRefused(what, code="reimage-needs-active-primary", where=service, fix=fix)
     listed = ", ".join(images)
-    confirm(Text(f"erase the root disks of {listed}, one at a time", f"逐台清空并重建系统盘：{listed}"))
-    with lock_cloud(cloud.inventory.home, "govcloud deploy", cloud.note) as (stop, share):
+    what = Text(f"erase the root disks of {listed}, one at a time", f"逐台清空并重建系统盘：{listed}")
+    confirm_action(terminal, what, yes=yes)
+    with lock_cloud(cloud.home, "govcloud deploy", cloud.note) as (stop, share):
         return roll_out_change(
             coordinator, list(images), partial(_rebuild_host, coordinator, images, terminal, stop, share), stop
         )
@@ -153,7 +156,7 @@ def _rebuild_host(
     # Clear the recorded server id, so that the next deployment treats the host as new and configures it.
     cloud.configured.put([replace(cloud.configured.read()[name], server="", standing=HostConfigStatus.IN_PROGRESS)])
     _call_nova(cloud, host, lambda nova, id_: nova.rebuild_server(id_, images[name]))
-    KnownHosts(cloud.inventory.home.folder / KNOWN_HOSTS).forget(name)
+    KnownHosts(cloud.home.folder / KNOWN_HOSTS).forget(name)
     until = time.monotonic() + REBUILD_TIMEOUT_S
     while (server := _call_nova(cloud, host, lambda nova, id_: nova.get_server(id_))).status != "ACTIVE":
         if server.status == "ERROR" or time.monotonic() > until:
@@ -161,7 +164,7 @@ def _rebuild_host(
             what = Text(f"Nova failed to rebuild the server: {why}", f"Nova 未能重建该服务器：{why}")
             raise OutsideFailed(what, code="server-rebuild-failed", where=name)
         time.sleep(POLL_INTERVAL_S)
-    for error in configure_with_lock(cloud.source, ConfigureOptions((name,), yes=True), terminal, stop, share).messages:
+    for error in configure_with_lock(cloud, ConfigureOptions((name,), yes=True), terminal, stop, share).messages:
         raise error
     coordinator(host.service, (), stop)
     raise_if_stopped(stop)
@@ -169,7 +172,7 @@ def _rebuild_host(
 
 
 def _call_nova(cloud: DeployedCloud, host: PlannedHost, request: Callable[[Any, str], Any]) -> Any:
-    site = cloud.inventory.cloud.sites[host.site]
+    site = cloud.cloud.sites[host.site]
     server = cloud.inventory.deployed.servers[host.name]
     result = call_catching_errors(
         host.site, lambda: request(_connection(site.openstack, site.limits.api).compute, server)

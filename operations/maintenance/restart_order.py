@@ -19,9 +19,10 @@ from health.status.report import HealthReport
 from health.verdicts import CheckResult
 from inventories.components import Component
 from inventories.fleet import Fleet
-from operations.maintenance.deployed_cloud import DeployedCloud
+from operations.maintenance.observe import build_probe_credentials, check_configured_hosts
 from operations.maintenance.switchover import switch_over_from
 from playbooks.controller.connections import connect_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 POLL_INTERVAL_S = 1.0
 HEALTHY_TIMEOUT_S = 120.0
@@ -114,7 +115,11 @@ class RestartCoordinator:
     _last_awaited: str = ""
 
     def __call__(self, service: str, servers: Sequence[str], stop: Event) -> str:
-        """Return the server that may stop now. Raises GateRefused or OutsideFailed if the service stays unhealthy."""
+        """Wait until the service's replicas are in sync, and return the server that may stop now.
+
+        Returns "" if no server is left or `stop` is set. Raises GateRefused or OutsideFailed if the service stays
+        unhealthy.
+        """
         if not self._is_configured(service):
             return servers[0] if servers else ""
         with self._watch_progress(service) as progress:
@@ -161,12 +166,14 @@ class RestartCoordinator:
 
         A fixed timeout would not do: WAL replay, crash recovery and pg_rewind take longer the more data there is.
         """
-        servers = [host for host in self.cloud.fleet.running(Component.PATRONI) if host.service == service]
-        if not servers or self.cloud.credentials is None:
+        servers = [host for host in self.cloud.configured_fleet.running(Component.PATRONI) if host.service == service]
+        credentials = build_probe_credentials(self.cloud)
+        if not servers or credentials is None:
             yield ProgressWatch()
             return
+        # The connections are not shared between waits, because the servers restart in between.
         with closing(connect_hosts(self.cloud.inventory)) as hosts:
-            yield watch_servers(self.cloud.credentials, hosts, servers, servers, self.cloud.note)
+            yield watch_servers(credentials, hosts, servers, servers, self.cloud.note)
 
     def _wait_for_switchover(self, service: str, primary: str, stop: Event, progress: ProgressWatch) -> None:
         """Wait while a switchover that Patroni has not yet confirmed makes progress, e.g. writing its checkpoint."""
@@ -216,10 +223,10 @@ class RestartCoordinator:
 
     def _is_configured(self, service: str) -> bool:
         """Return whether any host of a service has been configured. An unconfigured service can be restarted freely."""
-        return self.cloud.credentials is not None and any(host.service == service for host in self.cloud.fleet.hosts)
+        return self.cloud.operator is not None and service in {one.service for one in self.cloud.configured_fleet.hosts}
 
     def observe_service(self, service: str) -> ServiceRestartState:
-        return extract_restart_state(self.cloud.check_health(), self.cloud.fleet, service)
+        return extract_restart_state(check_configured_hosts(self.cloud), self.cloud.configured_fleet, service)
 
 
 def _build_switchover_error(primary: str) -> OutsideFailed:

@@ -5,14 +5,22 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from itertools import zip_longest
 from threading import Event
 from typing import Any
 
-from govcloud.errors import GovcloudError, Interrupted
-from govcloud.text import Text
+from govcloud.errors import GovcloudError, Interrupted, OutsideFailed
+from govcloud.text import Text, abbreviate_names
 from operations.maintenance.restart_order import RestartCoordinator
+from stacks.rollout.deploy import StackBuild
+from stacks.rollout.effects import StackServer
 from stacks.rollout.report import error_document
-from stacks.rollout.rolling import RESUME_HINT
+from stacks.rollout.run import JobResult, JobVerdict
+
+RESUME_HINT = Text(
+    "run `govcloud status`, fix the problems it reports, then run deploy again to resume",
+    "请查看 `govcloud status` 并修复所列问题，然后重新执行 deploy，将从此处继续",
+)
 
 
 @dataclass
@@ -52,6 +60,54 @@ def roll_out_change(
         error.fix = error.fix if error.fix.en else RESUME_HINT
         rollout.messages = (error,)
     return rollout
+
+
+def restart_servers(build: StackBuild, coordinator: RestartCoordinator) -> None:
+    """Apply a build's deferred restarts: the services' servers one at a time, then one of each application at a time.
+
+    Only the servers of stacks that were built successfully are restarted.
+    """
+    built = {result.plan.stack for result in build.results if result.verdict is JobVerdict.DONE}
+    for service, servers in build.restarts.services.items():
+        if ready := [server for server in servers if server.stack in built]:
+            _restart_service(build, coordinator, service, ready)
+    queues = ([one for one in servers if one.stack in built] for servers in build.restarts.applications.values())
+    for batch in zip_longest(*queues):
+        if build.stop.is_set():
+            break
+        build.restart([server for server in batch if server])
+
+
+def _restart_service(
+    build: StackBuild, coordinator: RestartCoordinator, service: str, servers: Sequence[StackServer]
+) -> None:
+    remaining = {server.name: server for server in servers}
+    try:
+        # The coordinator is asked once more after the last server, so that the next service waits until it is back.
+        while (name := coordinator(service, tuple(remaining), build.stop)) and not build.stop.is_set():
+            count = f"{len(servers) - len(remaining) + 1}/{len(servers)}"
+            build.terminal.note(Text(f"{service} {count}: restarting {name}", f"{service} {count}：正在重启 {name}"))
+            if not build.restart([remaining.pop(name)]):
+                return
+    except GovcloudError as cause:
+        first, *others = build.list_stacks_of([*remaining.values()] or servers[-1:])
+        error = _build_stopped_error(service, tuple(remaining), cause)
+        build.results.append(JobResult(first, JobVerdict.FAILED, error=error))
+        build.results += [JobResult(stack, JobVerdict.SKIPPED) for stack in others]
+
+
+def _build_stopped_error(service: str, remaining: Sequence[str], cause: GovcloudError) -> OutsideFailed:
+    names = abbreviate_names(remaining or ["-"])
+    return OutsideFailed(
+        Text(
+            f"the rolling restart was stopped to keep the other servers up: {cause.what.en}; "
+            f"not yet changed: {names.en}",
+            f"已停止，以免更多服务器停机：{cause.what.zh}；尚未变更：{names.zh}",
+        ),
+        code="rolling-restart-stopped",
+        where=service,
+        fix=cause.fix if cause.fix.en else RESUME_HINT,
+    )
 
 
 def raise_if_stopped(stop: Event) -> None:

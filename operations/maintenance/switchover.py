@@ -20,8 +20,9 @@ from health.probes.http_client import ProbeClient
 from health.probes.patroni import PORT
 from inventories.components import Component
 from inventories.fleet import Host
-from operations.maintenance.deployed_cloud import HEALTH_TIMEOUT_S, DeployedCloud
+from operations.maintenance.observe import HEALTH_TIMEOUT_S, build_probe_credentials
 from playbooks.controller.connections import connect_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.planning.cluster_state import Tristate
 from topology.planning.plan import build_plan
 from topology.planning.steps import Plan, PlanContext, PlanKind, PlanRefusal, StepAction
@@ -38,10 +39,11 @@ ClusterMember = Mapping[str, Any]
 
 def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
     """Move the primary off a host, and return whether the move is confirmed. Raises GateRefused if it is not safe."""
-    assert cloud.credentials is not None
-    host = cloud.fleet.get_host(primary)
+    credentials = build_probe_credentials(cloud)
+    assert credentials is not None
+    host = cloud.configured_fleet.get_host(primary)
     is_patroni = host.runs(Component.PATRONI)
-    others = (one for one in cloud.fleet.hosts if one.service == host.service and one.active == host.active)
+    others = (one for one in cloud.configured_fleet.hosts if one.service == host.service and one.active == host.active)
     other_site = next((member.site for member in others if member.site != host.site), None)
     try:
         if is_patroni and (other_site is None or not host.patroni.is_synchronous):
@@ -49,10 +51,10 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
             return True
         if other_site is None:
             return False
-        observer = ClusterObserver(cloud.fleet, cloud.credentials, seconds=HEALTH_TIMEOUT_S)
+        observer = ClusterObserver(cloud.configured_fleet, credentials, seconds=HEALTH_TIMEOUT_S)
         with closing(connect_hosts(cloud.inventory)) as hosts:
             build = DRIVER_CLASSES[host.kind]
-            driver = build(cloud.fleet, cloud.credentials, observer, hosts=hosts, show_progress=cloud.note)
+            driver = build(cloud.configured_fleet, credentials, observer, hosts=hosts, show_progress=cloud.note)
             _switch_over_to_site(driver, host.service, other_site)
     except NoAnswer as error:
         cloud.note(error.what)
@@ -65,10 +67,10 @@ def switch_over_removed_primaries(cloud: DeployedCloud, services: tuple[str, ...
 
     If `services` is given, the primaries of other services stay where they are.
     """
-    if cloud.credentials is None:
+    if cloud.operator is None:
         return
-    removed = cloud.configured.read().keys() - cloud.variables.keys()
-    for scope, hosts in cloud.fleet.patroni_clusters().items():
+    removed = cloud.configured.read().keys() - cloud.configured_variables.keys()
+    for scope, hosts in cloud.configured_fleet.patroni_clusters().items():
         is_selected = services is None or hosts[0].service in services
         if not is_selected or not any(name.startswith(f"{scope}-") for name in removed):
             continue
@@ -117,8 +119,9 @@ def _switch_over_without_plan(cloud: DeployedCloud, host: Host, leader: str, mem
     asynchronous replication, and a primary that was removed from the topology. The planner only moves a primary between
     the two active sites, to a synchronous standby, and observes only the hosts of the topology.
     """
-    assert cloud.credentials is not None
-    declared = {member.patroni.name for member in cloud.fleet.patroni_clusters()[host.patroni.scope]}
+    credentials = build_probe_credentials(cloud)
+    assert credentials is not None
+    declared = {member.patroni.name for member in cloud.configured_fleet.patroni_clusters()[host.patroni.scope]}
     candidates = [
         member
         for member in members
@@ -131,13 +134,14 @@ def _switch_over_without_plan(cloud: DeployedCloud, host: Host, leader: str, mem
             host.service, Text(f"no standby is ready to take over from {leader}", f"没有可接替 {leader} 的备库")
         )
     candidate = min(candidates, key=lambda member: (_get_lag_bytes(member), member["name"]))
-    tools = ActionTools.for_service(cloud.fleet, host.service, cloud.credentials)
+    tools = ActionTools.for_service(cloud.configured_fleet, host.service, credentials)
     request = {"leader": leader, "candidate": candidate["name"]}
     send_patroni_request(tools, host, "POST", "/switchover", request, REQUEST_TIMEOUT_S)
 
 
 def _read_members(cloud: DeployedCloud, host: Host) -> Sequence[ClusterMember]:
-    response = ProbeClient(cloud.credentials, HEALTH_TIMEOUT_S).get(f"https://{host.address}:{PORT}/cluster")
+    client = ProbeClient(build_probe_credentials(cloud), HEALTH_TIMEOUT_S)
+    response = client.get(f"https://{host.address}:{PORT}/cluster")
     return list(response.parse_json().get("members", ()))
 
 

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import shlex
-from collections.abc import Callable, Mapping
-from contextlib import closing, suppress
+from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property, partial
-from pathlib import Path
 from typing import NamedTuple
 
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
@@ -22,9 +20,8 @@ from health.status.report import HealthReport, evaluate_health
 from health.verdicts import Verdict
 from inventories.components import DATABASE_COMPONENTS
 from inventories.fleet import Fleet
-from inventories.loading import open_inventory
-from playbooks.controller.connections import connect_hosts
-from stacks.rollout.workspace import Workspace, open_workspace
+from playbooks.controller.deployed_cloud import DeployedCloud
+from stacks.rollout.workspace import Workspace
 from stacks.store.sharing import try_pull_state
 from topology.model import SiteRole
 
@@ -79,19 +76,19 @@ class RecoveryEvidence:
         return Text(f"{first.en}, then run: {line}", f"{first.zh}，然后执行：{line}") if first.en else Text(line, line)
 
 
-def collect_evidence(path: Path, note: Callable[[Text], None]) -> RecoveryEvidence:
+def collect_evidence(cloud: DeployedCloud) -> RecoveryEvidence:
     """Download the shared state and probe the hosts. Only the DR sites' entries in clouds.yaml are used."""
-    workspace = open_workspace(path, os.environ)
+    workspace = cloud.build_workspace()
     with suppress(GovcloudError):  # the checks of the backend and of the secrets report the cause
         try_pull_state(workspace.home, lambda _: None)
     try:
-        probed = _probe_hosts(workspace, note)
+        probed = _probe_hosts(cloud, workspace)
     except GovcloudError as error:
         return RecoveryEvidence(workspace, datetime.now(UTC), error)
     return RecoveryEvidence(workspace, datetime.now(UTC), probed)
 
 
-def _probe_hosts(workspace: Workspace, note: Callable[[Text], None]) -> HostEvidence:
+def _probe_hosts(cloud: DeployedCloud, workspace: Workspace) -> HostEvidence:
     target = load_status_target(workspace)
     if target.trouble:
         raise target.trouble
@@ -103,17 +100,15 @@ def _probe_hosts(workspace: Workspace, note: Callable[[Text], None]) -> HostEvid
                 "deploy the cloud, or download its state with govcloud join", "请先部署，或用 govcloud join 下载状态"
             ),
         )
-    inventory, sites = open_inventory(workspace.source, os.environ, note), workspace.cloud.sites
+    servers, sites = cloud.inventory.deployed.servers, cloud.cloud.sites
     at_dr = {host.name: sites[host.site].openstack for host in fleet.hosts if not host.active}
-    servers = inventory.deployed.servers
     nova = NovaPower({host: NovaServerRef(entry, servers[host]) for host, entry in at_dr.items() if host in servers})
     databases = [host.name for host in fleet.running(*DATABASE_COMPONENTS) if host.name in at_dr]
     readings = target.probe()
-    with closing(connect_hosts(inventory)) as ssh:
-        logins = {host: partial(ssh.run, host, ("true",), ACCESS_TIMEOUT_S) for host in at_dr}
-        return HostEvidence(
-            fleet,
-            readings,
-            call_parallel(logins, ACCESS_TIMEOUT_S + 1),
-            call_parallel({host: partial(nova.read_status, host) for host in databases}, ACCESS_TIMEOUT_S),
-        )
+    logins = {host: partial(cloud.hosts.run, host, ("true",), ACCESS_TIMEOUT_S) for host in at_dr}
+    return HostEvidence(
+        fleet,
+        readings,
+        call_parallel(logins, ACCESS_TIMEOUT_S + 1),
+        call_parallel({host: partial(nova.read_status, host) for host in databases}, ACCESS_TIMEOUT_S),
+    )

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import re
 import socket
-from collections.abc import Callable
-from contextlib import closing
 from functools import partial
 
 from dr_drills.drills.publish import ATOMIC_WRITE_SCRIPT, EXPORTER_FOLDER
@@ -14,10 +11,9 @@ from govcloud.errors import GovcloudError
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
 from health.verdicts import Verdict
-from inventories.loading import open_inventory
 from operations.readiness.checks import ReadinessReport
 from operations.readiness.evidence import ACCESS_TIMEOUT_S, RecoveryEvidence
-from playbooks.controller.connections import connect_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 PASSED_METRIC, TIME_METRIC = "govcloud_readiness_passed", "govcloud_readiness_timestamp_seconds"
 
@@ -32,22 +28,21 @@ def render_readiness_metrics(report: ReadinessReport, controller: str, at: float
     return "\n".join([*lines, f'{TIME_METRIC}{{controller="{controller}"}} {at:.0f}\n'])
 
 
-def publish_readiness(evidence: RecoveryEvidence, report: ReadinessReport, note: Callable[[Text], None]) -> None:
+def publish_readiness(cloud: DeployedCloud, evidence: RecoveryEvidence, report: ReadinessReport) -> None:
     """Write this machine's own file on each monitoring server. If that fails, they alert on the missing result."""
-    if not evidence.workspace.cloud.of_kind("monitoring"):
+    if not cloud.cloud.of_kind("monitoring"):
         return
     controller = re.sub(r"[^A-Za-z0-9.-]", "-", socket.gethostname())
     metrics = render_readiness_metrics(report, controller, evidence.now.timestamp())
     argv = ("sh", "-c", ATOMIC_WRITE_SCRIPT, "sh", f"{EXPORTER_FOLDER}/readiness.{controller}.prom", metrics)
     try:
-        inventory = open_inventory(evidence.workspace.source, os.environ, note)
+        ssh = cloud.hosts
     except GovcloudError as error:
-        note(Text(f"cannot publish the result: {error.what.en}", f"无法发布检查结果：{error.what.zh}"))
+        cloud.note(Text(f"cannot publish the result: {error.what.en}", f"无法发布检查结果：{error.what.zh}"))
         return
-    with closing(connect_hosts(inventory)) as ssh:
-        monitors = (host.name for host in inventory.registry.of_kind("monitoring"))
-        calls = {host: partial(ssh.run, host, argv, ACCESS_TIMEOUT_S) for host in monitors}
-        for host, result in call_parallel(calls, ACCESS_TIMEOUT_S + 1).items():
-            if isinstance(result, Unknown):
-                why = result.reason
-                note(Text(f"cannot publish the result to {host}: {why.en}", f"无法向 {host} 发布检查结果：{why.zh}"))
+    monitors = (host.name for host in cloud.registry.of_kind("monitoring"))
+    calls = {host: partial(ssh.run, host, argv, ACCESS_TIMEOUT_S) for host in monitors}
+    for host, result in call_parallel(calls, ACCESS_TIMEOUT_S + 1).items():
+        if isinstance(result, Unknown):
+            why = result.reason
+            cloud.note(Text(f"cannot publish the result to {host}: {why.en}", f"无法向 {host} 发布检查结果：{why.zh}"))

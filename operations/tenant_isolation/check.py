@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import os
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 from govcloud.errors import AnswerNo, GovcloudError, OutsideFailed
 from govcloud.text import Text
 from health.verdicts import Verdict
-from inventories.hosts import build_host_registry
-from inventories.loading import open_inventory_for_hosts, stack_output_reader
+from inventories.loading import stack_output_reader
 from operations.tenant_isolation.paths import (
     NetworkPath,
     choose_one_per_subnet,
@@ -22,8 +21,8 @@ from operations.tenant_isolation.paths import (
 )
 from operations.tenant_isolation.probing import build_ssh_targets, probe_paths
 from operations.tenant_isolation.servers import list_tenant_servers, read_admissions
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.budget import site_timeouts
-from stacks.rollout.workspace import open_workspace
 from stacks.sites import query_sites
 from topology.derived.network_flows import list_network_flows
 
@@ -111,13 +110,13 @@ class IsolationReport:
         }
 
 
-def check_isolation(source: Path, environ: Mapping[str, str], note: Callable[[Text], None]) -> IsolationReport:
-    """Check that departments can reach each other only as the topology at `source` declares. Nothing is changed.
+def check_isolation(deployed: DeployedCloud) -> IsolationReport:
+    """Check that departments can reach each other only as the topology declares. Nothing is changed.
 
     This reads every server's ingress rules from Neutron, and tries TCP connections from one server per subnet.
     """
-    workspace = open_workspace(source, environ)
-    cloud, outputs = workspace.cloud, cache(stack_output_reader(workspace.home, workspace.folder, environ, note))
+    cloud, workspace, note = deployed.cloud, deployed.build_workspace(), deployed.note
+    outputs = cache(stack_output_reader(workspace.home, workspace.folder, os.environ, note))
     servers, missing = list_tenant_servers(workspace, outputs)
     unchecked = dict.fromkeys(missing, _NOT_DEPLOYED)
     if not servers:
@@ -132,8 +131,7 @@ def check_isolation(source: Path, environ: Mapping[str, str], note: Callable[[Te
     paths = [*find_undeclared_paths(servers, actual), *list_flow_paths(list_network_flows(cloud), servers, actual)]
     sources = dict.fromkeys((*samples, *(path.source for path in paths)))
     note(Text(f"probing from {len(sources)} server(s)", f"正在从 {len(sources)} 台服务器发起探测"))
-    inventory = open_inventory_for_hosts(build_host_registry(cloud, workspace.addresses), source, environ, note)
-    targets = build_ssh_targets(inventory, outputs, sources)
+    targets = build_ssh_targets(deployed.inventory, outputs, sources)
     paths += list_closed_paths([server for server in samples if server in targets])
     opened, failures = probe_paths(targets, sources, paths)
     unchecked |= {server.label: reason for server, reason in failures.items()}

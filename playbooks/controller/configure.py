@@ -14,24 +14,22 @@ from threading import Event
 from typing import Any, Protocol
 
 from govcloud.errors import GateRefused
-from govcloud.home import get_state_directory
 from govcloud.text import Text
 from inventories import renewal
 from inventories.ansible import render_static_inventory
 from inventories.credentials import CloudSecrets, RenewalStage, list_secret_strings, secret_variables
-from inventories.loading import LoadedInventory, open_inventory
+from inventories.loading import LoadedInventory
 from inventories.operator_credentials import open_vault
 from inventories.ssh_keys import ssh_variables
 from inventories.vault import Vault
 from playbooks.controller.application_data import plan_data_changes
 from playbooks.controller.configured import (
-    CONFIGURED_HOSTS_FILE,
-    ConfiguredHosts,
     HostConfigRecord,
     HostConfigStatus,
     changed_parts,
 )
-from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
+from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.controller.find_bundle import bundle_missing_error
 from playbooks.controller.leftovers import clear_leftovers
 from playbooks.controller.login import HostAccessBackends, check_logins
 from playbooks.controller.passes import PlayExecutor, PlaySequence
@@ -43,18 +41,12 @@ from playbooks.controller.schedule import schedule_plays
 from playbooks.controller.selection import ConfigureOptions, HostSelection, select_hosts
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt
+from stacks.rollout.terminal import Prompter
 from stacks.store.sharing import PushState
-from topology.load import load_cloud
 
 
-class ConfigureTerminal(Protocol):
-    """Shows the progress of host configuration to the operator and asks for confirmation."""
-
-    def note(self, text: Text) -> None:
-        """Print an informational message that is not part of the command's result."""
-
-    def confirm(self, question: Text, expect: str) -> bool:
-        """Return whether the user typed `expect`."""
+class ConfigureTerminal(Prompter, Protocol):
+    """Also shows the progress of host configuration."""
 
     def watch_plays(self, board: PlayBoard) -> AbstractContextManager[None]:
         """Display the progress of the plays while the block runs."""
@@ -69,22 +61,24 @@ class ConfigureBackends:
 
 
 def configure(
-    source: Path, options: ConfigureOptions, terminal: ConfigureTerminal, backends: ConfigureBackends | None = None
+    cloud: DeployedCloud,
+    options: ConfigureOptions,
+    terminal: ConfigureTerminal,
+    backends: ConfigureBackends | None = None,
 ) -> ConfigureReport:
     """Run Ansible on every host whose settings or secrets changed, and return the report.
 
     Raises:
-        TopologyInvalid, InputInvalid: the topology, passphrase or secrets file is invalid, or the bundle is missing.
+        InputInvalid: the passphrase or secrets file is invalid, or the bundle is missing.
         GateRefused: another command is running, a running cloud's secrets are missing, the topology drops an
             application's data, or the user did not confirm.
     """
-    state_dir = get_state_directory(load_cloud(source).name, os.environ)
-    with lock_cloud(state_dir, "govcloud deploy", terminal.note) as (stop, push_state):
-        return configure_with_lock(source, options, terminal, stop, push_state, backends)
+    with lock_cloud(cloud.home, "govcloud deploy", terminal.note) as (stop, push_state):
+        return configure_with_lock(cloud, options, terminal, stop, push_state, backends)
 
 
 def configure_with_lock(
-    source: Path,
+    cloud: DeployedCloud,
     options: ConfigureOptions,
     terminal: ConfigureTerminal,
     stop: Event,
@@ -97,39 +91,40 @@ def configure_with_lock(
     """
     started_at = time.monotonic()
     while True:
-        loaded = open_inventory(source, os.environ, terminal.note, find_bundle)  # a stage may change the SSH key
-        clear_leftovers(loaded.folder)
-        run = _ConfigurePass(loaded, options, terminal, backends or ConfigureBackends(), stop, push_state)
-        ends, plays = run.run(source), run.board.plays()
+        cloud.refresh()  # taking the lock may have downloaded newer state, and a stage may change the SSH key
+        clear_leftovers(cloud.inventory.folder)
+        run = _ConfigurePass(cloud, options, terminal, backends or ConfigureBackends(), stop, push_state)
+        ends, plays = run.run(), run.board.plays()
         options = replace(options, renew=(), refresh=False, stages=options.stages - bool(plays))
         if stop.is_set() or not run.advance_rotation(asked=options.stages > 0):
-            return ConfigureReport(loaded.cloud.name, ends, plays, time.monotonic() - started_at, stop.is_set())
+            return ConfigureReport(cloud.cloud.name, ends, plays, time.monotonic() - started_at, stop.is_set())
         options = replace(options, yes=options.yes or bool(plays))
 
 
 class _ConfigurePass:
     """One round of host configuration: selects the hosts, checks SSH, runs Ansible and records the results.
 
-    `board` tracks the progress of the plays; it is empty until Ansible starts.
+    `board` tracks the progress of the plays; it is empty until Ansible starts. The pass keeps the inventory that it
+    began with, and refreshes the cloud for later phases whenever it changes the secrets or the hosts.
     """
 
     def __init__(
         self,
-        loaded: LoadedInventory,
+        cloud: DeployedCloud,
         options: ConfigureOptions,
         terminal: ConfigureTerminal,
         backends: ConfigureBackends,
         stop: Event,
         push_state: PushState,
     ) -> None:
-        self._loaded, self._options, self._terminal = loaded, options, terminal
+        self._cloud, self._loaded, self._options, self._terminal = cloud, cloud.inventory, options, terminal
         self._world, self._stop, self._share = backends, stop, push_state
-        self._store = ConfiguredHosts(loaded.home.folder / CONFIGURED_HOSTS_FILE)
+        self._store = cloud.configured
         self._plays = read_plays()
         self._stored_credentials: CloudSecrets | None = None
         self.board = PlayBoard((), ())
 
-    def run(self, source: Path) -> tuple[HostResult, ...]:
+    def run(self) -> tuple[HostResult, ...]:
         """Configure the selected hosts and return the result of each."""
         data = plan_data_changes(self._loaded.cloud, self._loaded.home, self._options.retire_data)
         data.require_allowed()
@@ -140,7 +135,7 @@ class _ConfigurePass:
             if credentials:
                 data.save(self._loaded.home)
             return host_results(self._loaded, selection, RawRunResults({}, {}, frozenset()))
-        require_bundle(self._loaded, source)
+        require_bundle(self._loaded, self._cloud.path)
         self._confirm(selection)
         data.save(self._loaded.home)  # before any host can create the data
         refresh, note = self._options.refresh, self._terminal.note
@@ -194,6 +189,7 @@ class _ConfigurePass:
             self._vault.write(credentials)
             self._share()
             self._stored_credentials = credentials
+            self._cloud.refresh()
 
     def _confirm(self, selection: HostSelection) -> None:
         if self._options.yes:
@@ -233,6 +229,7 @@ class _ConfigurePass:
         self._store.put(
             self._entry(host, selection, HostConfigStatus.FAILED) for host in hosts if host not in passes.done
         )
+        self._cloud.refresh()
         return passes.done
 
     def _entry(self, host: str, selection: HostSelection, standing: HostConfigStatus) -> HostConfigRecord:

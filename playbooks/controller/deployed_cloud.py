@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
@@ -17,6 +17,7 @@ from inventories.loading import FindBundle, LoadedInventory, no_bundle, open_inv
 from inventories.operator_credentials import OperatorCredentials, issue_operator_credentials
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts
 from playbooks.controller.connections import HostConnections, connect_hosts
+from stacks.rollout.workspace import Workspace, build_workspace
 from topology.addressing.ledger import load_address_plan
 from topology.load import cloud_of, read
 from topology.model import Cloud
@@ -71,10 +72,25 @@ class DeployedCloud:
     def configured(self) -> ConfiguredHosts:
         return ConfiguredHosts(self.home.folder / CONFIGURED_HOSTS_FILE)
 
+    @cached_property
+    def configured_variables(self) -> dict[str, Any]:
+        """The Ansible variables of the configured hosts. New servers are left out, because they run no service yet."""
+        variables = self.inventory.inventory.variables  # loading them first downloads the record from the backend
+        known = self.configured.read()
+        return {host: host_vars for host, host_vars in variables.items() if host in known}
+
+    @cached_property
+    def configured_fleet(self) -> Fleet:
+        return Fleet.from_variables(self.configured_variables)
+
+    def build_workspace(self, sites: tuple[str, ...] = (), departments: tuple[str, ...] = ()) -> Workspace:
+        """Return the stacks of these sites and departments, or of all. Raises WrongUsage for an unknown name."""
+        return build_workspace(self.cloud, self.path, self.digest, self.home, sites, departments)
+
     def refresh(self) -> None:
         """Forget the hosts, after servers or keys have changed. The topology stays as it was read."""
         self.close()
-        for name in ("registry", "inventory", "fleet", "hosts", "operator"):
+        for name in ("registry", "inventory", "fleet", "hosts", "operator", "configured_variables", "configured_fleet"):
             vars(self).pop(name, None)
 
     def close(self) -> None:

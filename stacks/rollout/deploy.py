@@ -1,46 +1,44 @@
-"""Deploys a cloud: plans, runs safety checks, asks for confirmation, saves address assignments, builds, reports."""
+"""The build phase of a deployment: plans the stacks, asks for confirmation, saves the addresses, applies the plan."""
 
 from __future__ import annotations
 
 import os
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext, suppress
-from dataclasses import replace
-from functools import partial
-from pathlib import Path
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from threading import Event
 
-from govcloud.errors import GateRefused, InputInvalid, Interrupted
+from govcloud.errors import GateRefused, Interrupted
 from govcloud.text import Text
-from stacks.engine.events import Op
+from stacks.engine.events import Op, RunOutcome
 from stacks.image_files import image_hashes
-from stacks.reader_role import describe_withheld_role, list_withheld_sites
+from stacks.names import parse_department
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
 from stacks.rollout.build_lock import lock_for_build
-from stacks.rollout.deployed_topology import collect_topology_files, read_manifest, save_deployed_topology
-from stacks.rollout.hosts_first import build_hosts_first
+from stacks.rollout.deployed_topology import read_manifest, save_deployed_topology
+from stacks.rollout.effects import StackServer
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport, StackPlan, StackStatus, plan_refusals
 from stacks.rollout.preview import DeployBackends, job_stage, make_plan
 from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.report import RunReport
-from stacks.rollout.rolling import NextServerSelector, RollingRestart, select_first_server
+from stacks.rollout.rolling import DeferredRestarts, merge_results
 from stacks.rollout.run import JobResult, JobVerdict, StackAction, StackJob, run_jobs
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
-from stacks.rollout.workspace import Workspace, open_workspace
-from stacks.store.sharing import PushState, try_pull_state
+from stacks.rollout.workspace import Workspace
+from stacks.store.sharing import PushState
 from stacks.store.site_lease import SiteLease
 from topology.addressing import ledger
-from topology.language.read_once import freeze_inputs, have_inputs_changed
+from topology.language.read_once import have_inputs_changed
 
 BackendsFactory = Callable[[Workspace, RunOptions, Terminal], DeployBackends]
-DeployGate = Callable[[Workspace], None]
-"""A function that checks the sites before anything is created, and raises GateRefused if deployment cannot work."""
 COUNTED_OPS = (Op.CREATE, Op.IMPORT, Op.UPDATE, Op.REPLACE, Op.DELETE)
 _OP_LABELS = {
     Op.CREATE: Text("create", "新建"),
@@ -52,10 +50,9 @@ _OP_LABELS = {
 
 
 def preview(
-    source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
+    workspace: Workspace, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
 ) -> PlanReport:
     """Return the plan of the changes that `deploy` would make, without changing anything at any site."""
-    workspace = _read_all_inputs(source, options, terminal)
     with lock_workspace(workspace, "govcloud plan", terminal.note, needed=False) as (stop, _):
         _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
@@ -67,112 +64,168 @@ def preview(
         return report
 
 
-@freeze_inputs()
-def deploy(
-    source: Path,
-    options: RunOptions,
-    terminal: Terminal,
-    make: BackendsFactory = create_backends,
-    gate: DeployGate = lambda _: None,
-    turn: NextServerSelector = select_first_server,
-    prepare: Callable[[str], None] = lambda _: None,
-    on_hosts_built: Callable[[Event, PushState], None] | None = None,
-    *,
-    confirms_later: bool = False,
-) -> RunReport:
-    """Build every stack that changed and return the run report.
+@contextmanager
+def plan_build(
+    workspace: Workspace, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
+) -> Iterator[StackBuild]:
+    """Lock the cloud for the block, and yield its planned build. Nothing has been changed yet.
 
-    Servers that must restart do so one at a time, in the order that `turn` selects. `prepare` is called with the
-    cloud's name after the plan is confirmed and before anything is built, if the whole cloud is locked.
-    `on_hosts_built` may be called once, with the lock held, while the departments without hosts are still being built.
-    With `confirms_later`, a topology that changes no stack is not saved as deployed; the caller does that.
-
-    Raises:
-        TopologyInvalid: the topology has errors.
-        GateRefused: another command is running; deployed stacks have no local state; stateful resources would be
-            destroyed without explicit permission; `gate` refused; the plan was not confirmed; or the topology changed
-            after planning. Nothing was changed.
+    Raises GateRefused if another command is running, if deployed stacks have no local state, or if stateful resources
+    would be destroyed without explicit permission.
     """
     started_at = time.monotonic()
-    workspace = _read_all_inputs(source, options, terminal)
     with lock_for_build(workspace, options, terminal.note) as (stop, push_state, site_lease):
-        plan, backends = _plan_or_refuse(workspace, options, terminal, make, stop)
-        gate(workspace)
-        if not (jobs := select_jobs(plan, options)):
-            _upgrade_ledger(workspace)
-            if not confirms_later:
-                _save_topology(workspace, site_lease, terminal)
-            return build_run_report(workspace, plan, [], stop, started_at, backends)
-        if site_lease and plan.is_disruptive:  # two machines must not stop replicas of one service at the same time
-            site_lease.extend_to_cloud()
-            raise_if_interrupted(stop)
-        _confirm(plan, options, terminal)
-        _refuse_changed_inputs(workspace)
-        ledger.write_ledger(ledger.ledger_path(source), workspace.addresses.ledger)
-        _save_topology(workspace, site_lease, terminal)
-        if plan.is_disruptive or not site_lease:
-            prepare(plan.cloud)
-        board, rolling = ProgressBoard(expected_totals(plan, jobs)), RollingRestart(plan, turn, terminal.note)
-        applier = StackApplier(workspace, plan, options, backends, board, rolling.held)
-
-        def run(stacks: Sequence[StackPlan], action: StackAction = applier.apply_stack) -> list[JobResult]:
-            jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
-            return run_jobs(jobs, action, options.parallel, stop, workspace.site_checker(backends.check_sites))
-
-        stacks = [job.plan for job in jobs]
-        if on_hosts_built and not (site_lease or plan.is_disruptive or plan.failed_stacks):
-            configure = partial(on_hosts_built, stop, push_state)
-            results = build_hosts_first(workspace.cloud, stacks, run, applier.apply_stack, board, terminal, configure)
-        else:
-            with terminal.watch(board):
-                results = rolling.run(run(stacks), run, stop)
-        report = build_run_report(workspace, plan, results, stop, started_at, backends)
-        return replace(report, waiting=rolling.waiting, seconds=board.seconds)
+        _warn_if_ledger_missing(workspace, terminal)
+        backends = make(workspace, options, terminal)
+        plan = make_plan(workspace, options, backends, stop)
+        raise_if_interrupted(stop)
+        if refused := next(plan_refusals(plan), None):
+            terminal.show(plan)
+            raise refused
+        if plan.missing_state_error:
+            raise plan.missing_state_error
+        yield StackBuild(workspace, options, terminal, backends, plan, stop, push_state, site_lease, started_at)
 
 
-def _read_all_inputs(source: Path, options: RunOptions, terminal: Terminal) -> Workspace:
-    """Read the topology and the files that it names, which `freeze_inputs` then keeps for the whole deployment."""
-    reopen = partial(open_workspace, source, os.environ, options.sites, options.departments)
-    workspace = reopen()
-    if workspace.cloud.duties.supervise:
-        before = list_withheld_sites(workspace.cloud, workspace.home)
-        try_pull_state(workspace.home, terminal.note)  # another machine may have tested the supervisors' role
-        if withheld := list_withheld_sites(workspace.cloud, workspace.home):
-            terminal.note(describe_withheld_role(withheld))
-        workspace = workspace if withheld == before else reopen()
-    with suppress(InputInvalid):  # saving the files reports this
-        collect_topology_files(workspace)
-    return workspace
+@dataclass
+class StackBuild:
+    """A plan for a cloud's stacks, and the results of applying it. It may be used only while the lock is held.
 
-
-def _save_topology(workspace: Workspace, site_lease: SiteLease | None, terminal: Terminal) -> None:
-    with site_lease.pause_sync() if site_lease else nullcontext():
-        save_deployed_topology(workspace, terminal.note)
-
-
-def _plan_or_refuse(
-    workspace: Workspace, options: RunOptions, terminal: Terminal, make: BackendsFactory, stop: Event
-) -> tuple[PlanReport, DeployBackends]:
-    _warn_if_ledger_missing(workspace, terminal)
-    backends = make(workspace, options, terminal)
-    plan = make_plan(workspace, options, backends, stop)
-    raise_if_interrupted(stop)
-    if refused := next(plan_refusals(plan), None):
-        terminal.show(plan)
-        raise refused
-    if plan.missing_state_error:
-        raise plan.missing_state_error
-    return plan, backends
-
-
-def _upgrade_ledger(workspace: Workspace) -> None:
-    """Add the server IPs to an address ledger (the file of assigned addresses) that an older version wrote.
-
-    This must happen before a topology change can reassign those IPs.
+    `site_lease` is None if the whole cloud was locked from the start. `stop` is set by Ctrl-C.
     """
-    path = ledger.ledger_path(workspace.source)
-    if path.exists() and os.access(path.parent, os.W_OK) and not (current := ledger.read_ledger(path)).servers:
-        ledger.write_ledger(path, replace(current, servers=workspace.addresses.ledger.servers))
+
+    workspace: Workspace
+    options: RunOptions
+    terminal: Terminal
+    backends: DeployBackends
+    plan: PlanReport
+    stop: Event
+    push_state: PushState
+    site_lease: SiteLease | None
+    started_at: float
+    results: list[JobResult] = field(default_factory=list)
+
+    @cached_property
+    def stacks(self) -> list[StackPlan]:
+        """The stacks that must run: those that are new, changed, unfinished or removed.
+
+        If the outputs of a site's shared foundation stack may change, the site's unchanged department stacks run too.
+        """
+        changing_sites = {
+            s.site for s in self.plan.stacks_to_run if s.kind == "foundation" and s.status is not StackStatus.REMOVED
+        }
+        return [
+            s
+            for s in self.plan.stacks
+            if not s.error and (s.needs_run or s.site in changing_sites or (self.options.refresh and s.has_changes))
+        ]
+
+    @cached_property
+    def restarts(self) -> DeferredRestarts:
+        return DeferredRestarts(self.plan)
+
+    @cached_property
+    def board(self) -> ProgressBoard:
+        """The progress of each site. Its clock starts on first use, so the wait for a confirmation does not count."""
+        return ProgressBoard(expected_totals(self.plan, self.stacks))
+
+    @property
+    def needs_whole_cloud(self) -> bool:
+        """Whether the build excludes all other machines, which it does from its confirmation on."""
+        return self.plan.is_disruptive or not self.site_lease
+
+    @property
+    def can_apply_hosts_first(self) -> bool:
+        """Whether hosts can be configured during the build: it disrupts nothing, and has stacks without hosts."""
+        if self.site_lease or self.plan.is_disruptive or self.plan.failed_stacks:
+            return False
+        return bool(self.workspace.cloud.services) and len(self._list_host_stacks()) < len(self.stacks)
+
+    def confirm(self) -> None:
+        """Ask the user to confirm the plan, and then record its addresses and its topology as deployed."""
+        if self.site_lease and self.plan.is_disruptive:  # two machines must not stop replicas of one service at once
+            self.site_lease.extend_to_cloud()
+            raise_if_interrupted(self.stop)
+        _confirm(self.plan, self.options, self.terminal)
+        _refuse_changed_inputs(self.workspace)
+        ledger.write_ledger(ledger.ledger_path(self.workspace.source), self.workspace.addresses.ledger)
+        self.save_topology()
+
+    def save_topology(self) -> None:
+        with self.site_lease.pause_sync() if self.site_lease else nullcontext():
+            save_deployed_topology(self.workspace, self.terminal.note)
+
+    def upgrade_ledger(self) -> None:
+        """Add the server IPs to an address ledger (the file of assigned addresses) that an older version wrote.
+
+        This must happen before a topology change can reassign those IPs.
+        """
+        path = ledger.ledger_path(self.workspace.source)
+        if path.exists() and os.access(path.parent, os.W_OK) and not (current := ledger.read_ledger(path)).servers:
+            ledger.write_ledger(path, replace(current, servers=self.workspace.addresses.ledger.servers))
+
+    def apply(self) -> None:
+        """Apply the plan, except for the deferred restarts."""
+        self.results += self._run(self.stacks, self._applier.apply_stack)
+
+    def restart(self, servers: Sequence[StackServer]) -> bool:
+        """Apply the deferred changes of these servers, and return whether that succeeded."""
+        for server in servers:
+            self.restarts.held[server.stack] -= {server.name}
+        results = self._run(self.list_stacks_of(servers), self._applier.apply_stack)
+        self.results += results
+        return all(result.verdict is JobVerdict.DONE for result in results)
+
+    def list_stacks_of(self, servers: Sequence[StackServer]) -> list[StackPlan]:
+        by_name = {stack.stack: stack for stack in self.plan.stacks}
+        return [by_name[name] for name in dict.fromkeys(server.stack for server in servers)]
+
+    @contextmanager
+    def apply_hosts_first(self) -> Iterator[bool]:
+        """Apply the plan in the background. The block starts once the hosts' stacks are built, or the build has ended.
+
+        Yields whether the hosts are built while other stacks are still running. Leaving the block waits for those.
+        """
+        awaited, woken, applier = self._list_host_stacks(), Event(), self._applier
+
+        def apply_stack(stack: StackPlan, stop: Event) -> RunOutcome:
+            outcome = applier.apply_stack(stack, stop)
+            if outcome.ok:
+                awaited.discard(stack.stack)
+            if not awaited:
+                woken.set()
+            return outcome
+
+        with ThreadPoolExecutor(1, "build") as pool:
+            hosts_first = sorted(self.stacks, key=lambda one: one.stack not in awaited)
+            building = pool.submit(self._run, hosts_first, apply_stack)
+            building.add_done_callback(lambda _: self.board.finish())
+            building.add_done_callback(lambda _: woken.set())
+            with self.terminal.watch(self.board):
+                woken.wait()
+            yield not awaited and not building.done()
+            with self.terminal.watch(self.board):
+                results = {result.plan.stack: result for result in building.result()}
+        self.results += [results[one.stack] for one in self.stacks]
+
+    def report(self) -> RunReport:
+        results = list(merge_results(self.results))
+        report = build_run_report(self.workspace, self.plan, results, self.stop, self.started_at, self.backends)
+        return replace(report, waiting=self.restarts.waiting, seconds=self.board.seconds) if self.stacks else report
+
+    @cached_property
+    def _applier(self) -> StackApplier:
+        return StackApplier(self.workspace, self.plan, self.options, self.backends, self.board, self.restarts.held)
+
+    def _list_host_stacks(self) -> set[str]:
+        """Return the stacks that the hosts need: the foundations, and those of the departments that have services."""
+        owners = {None, *(service.department for service in self.workspace.cloud.services.values())}
+        return {one.stack for one in self.stacks if parse_department(one.stack) in owners}
+
+    def _run(self, stacks: Sequence[StackPlan], action: StackAction) -> list[JobResult]:
+        jobs = [StackJob(stack, job_stage(stack)) for stack in stacks]
+        check_site = self.workspace.site_checker(self.backends.check_sites)
+        return run_jobs(jobs, action, self.options.parallel, self.stop, check_site)
 
 
 def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
@@ -189,26 +242,10 @@ def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
     )
 
 
-def select_jobs(plan: PlanReport, options: RunOptions) -> list[StackJob]:
-    """Return the stacks that a deploy must run: those that are new, changed, unfinished or removed.
-
-    If the outputs of a site's shared foundation stack may change, the site's unchanged department stacks run too.
-    """
-    changing_sites = {
-        s.site for s in plan.stacks_to_run if s.kind == "foundation" and s.status is not StackStatus.REMOVED
-    }
-    chosen = [
-        s
-        for s in plan.stacks
-        if not s.error and (s.needs_run or s.site in changing_sites or (options.refresh and s.has_changes))
-    ]
-    return [StackJob(stack, job_stage(stack)) for stack in chosen]
-
-
-def expected_totals(plan: PlanReport, jobs: list[StackJob]) -> Mapping[str, tuple[int, int]]:
+def expected_totals(plan: PlanReport, stacks: Sequence[StackPlan]) -> Mapping[str, tuple[int, int]]:
     """Return the expected number of operations and of stacks for each site."""
-    stacks = Counter(job.plan.site for job in jobs)
-    return {site: (sum(n for op, n in plan.counts(site).items() if op in COUNTED_OPS), stacks[site]) for site in stacks}
+    counts = Counter(stack.site for stack in stacks)
+    return {site: (sum(n for op, n in plan.counts(site).items() if op in COUNTED_OPS), counts[site]) for site in counts}
 
 
 def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
@@ -227,6 +264,7 @@ def _confirm(plan: PlanReport, options: RunOptions, terminal: Terminal) -> None:
 
 
 def _refuse_changed_inputs(workspace: Workspace) -> None:
+    """The build uploads images as they are on disk, and would overwrite a ledger that arrived with an edit."""
     images = image_hashes(workspace.cloud, workspace.folder)
     if have_inputs_changed() or images != workspace.images:
         raise GateRefused(

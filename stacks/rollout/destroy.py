@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Collection
 from dataclasses import replace
-from pathlib import Path
 
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, StateMissing
 from govcloud.text import Text
@@ -25,13 +23,13 @@ from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.unrecorded import blocked_stacks, find_unrecorded
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 from stacks.stateful import is_stateful
 
 
 def destroy(
-    source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
+    workspace: Workspace, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
 ) -> RunReport:
     """Delete every stack of the cloud at the selected sites and return the run report.
 
@@ -41,7 +39,6 @@ def destroy(
         GateRefused: another command or a test failover is running, or the plan was not confirmed. Nothing was changed.
     """
     started_at = time.monotonic()
-    workspace = open_workspace(source, os.environ, options.sites)
     with lock_workspace(workspace, "govcloud destroy", terminal.note) as (stop, _):
         backends = make(workspace, options, terminal)
         plan = plan_destruction(workspace, options, backends)
@@ -50,7 +47,7 @@ def destroy(
             _refuse_test_failovers(workspace, {stack.site for stack in plan.stacks if not stack.error}, backends)
             _confirm(plan, options, terminal)
             raise_if_interrupted(stop)
-        board = ProgressBoard(expected_totals(plan, jobs))
+        board = ProgressBoard(expected_totals(plan, [job.plan for job in jobs]))
         building = StackApplier(workspace, plan, options, backends, board)
         with terminal.watch(board):
             results = run_jobs(

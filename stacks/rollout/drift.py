@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from enum import StrEnum
-from pathlib import Path
 from threading import Event
 from typing import Any
 
@@ -29,7 +27,7 @@ from stacks.rollout.site_inventory import SiteInventory, SiteResource
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.unrecorded import blocked_stacks, find_unrecorded
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 
 
@@ -110,10 +108,9 @@ class DriftReport:
 
 
 def drift(
-    source: Path, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
+    workspace: Workspace, options: RunOptions, terminal: Terminal, make: BackendsFactory = create_backends
 ) -> DriftReport:
     """Return how the sites differ from the topology. Changes neither the sites nor the stack state."""
-    workspace = open_workspace(source, os.environ, options.sites)
     warn_unverified_tls(workspace, terminal.note)
     with lock_cloud(workspace.home, "govcloud drift", terminal.note, needed=False) as (stop, _):
         backends = make(workspace, options, terminal)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
@@ -11,7 +10,7 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid, TopologyIn
 from govcloud.text import Text
 from stacks.inputs import FoundationInputs
 from stacks.rollout.owners import determine_ownership, read_mark
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace, build_workspace
 from stacks.shards import Shard
 from stacks.sites import Connection, list_objects, query_sites
 from topology.addressing import addresses
@@ -68,7 +67,7 @@ def check_addresses(workspace: Workspace, shards: Sequence[Shard], read: ReadSub
         listed = _require_responses(read(workspace.entries(dict.fromkeys(shard.site for shard in shards))))
         require_matching_subnets(workspace.addresses, deployed_subnets(shards, listed))
         return None
-    all_sites = open_workspace(workspace.source, os.environ)
+    all_sites = build_workspace(workspace.cloud, workspace.source, workspace.digest, workspace.home)
     listed = _require_responses(read(all_sites.entries(all_sites.cloud.sites)))
     return rebuild_address_plan(all_sites.cloud, list(deployed_subnets(all_sites.shards, listed))).ledger
 

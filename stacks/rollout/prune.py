@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
@@ -17,25 +15,17 @@ from stacks.rollout.preview import DeployBackends
 from stacks.rollout.records import BuildResult
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.stop import interruptible_prompt
-from stacks.rollout.terminal import Terminal
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.terminal import Terminal, confirm_action
+from stacks.rollout.workspace import Workspace
 from stacks.sites import call_catching_errors
 
 
-def prune(
-    source: Path,
-    options: RunOptions,
-    terminal: Terminal,
-    confirm: Callable[[Text], None] | None,
-) -> list[DriftItem]:
+def prune(workspace: Workspace, options: RunOptions, terminal: Terminal, *, dry_run: bool = False) -> list[DriftItem]:
     """Show the resources that the topology does not declare, remove them after confirmation, and return them.
-
-    If `confirm` is None, nothing is removed.
 
     Raises GateRefused if the removal is not confirmed, or the site's error if a removal fails.
     """
-    workspace = open_workspace(source, os.environ, options.sites)
-    with lock_cloud(workspace.home, "govcloud deploy", terminal.note, needed=bool(confirm)) as (stop, _):
+    with lock_cloud(workspace.home, "govcloud deploy", terminal.note, needed=not dry_run) as (stop, _):
         found = dict(_find_removable(workspace, create_backends(workspace, options, terminal), terminal.note))
         raise_if_interrupted(stop)
         for item in found:
@@ -43,9 +33,10 @@ def prune(
             terminal.note(
                 Text(f"not declared in the topology, to be removed: {named}", f"拓扑中未声明，将被删除：{named}")
             )
-        if found and confirm:
+        if found and not dry_run:
+            what = Text(f"remove {len(found)} undeclared resource(s)", f"删除 {len(found)} 个未声明的资源")
             with interruptible_prompt():
-                confirm(Text(f"remove {len(found)} undeclared resource(s)", f"删除 {len(found)} 个未声明的资源"))
+                confirm_action(terminal, what, yes=options.yes)
             for item, remove in found.items():
                 if isinstance(error := call_catching_errors(item.site, remove), GovcloudError):
                     error.where = f"{item.site}: {item.what}"

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from pathlib import Path
 from threading import Event, Lock
 from typing import TYPE_CHECKING, Any, cast
 
@@ -35,7 +33,7 @@ from stacks.rollout.states import StackSummary, summarize_stack
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.unrecorded import UnrecordedStacks, blocked_stacks, find_unrecorded
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace, build_workspace
 from stacks.shards import Shard, count_resources
 from topology.addressing import ledger
 
@@ -57,7 +55,7 @@ class RecoverInputs:
     subnets: ReadSubnets = read_subnets
 
 
-def recover(source: Path, options: RunOptions, terminal: Terminal, inputs: RecoverInputs) -> RecoverReport:
+def recover(workspace: Workspace, options: RunOptions, terminal: Terminal, inputs: RecoverInputs) -> RecoverReport:
     """Rebuild the state of every stack that is deployed at the selected sites and has no local state.
 
     Only secrets that were lost with the state are changed at the sites: the passwords of the departments' deployment
@@ -67,7 +65,6 @@ def recover(source: Path, options: RunOptions, terminal: Terminal, inputs: Recov
         GateRefused: another command is running, the user did not confirm, or the topology or ledger does not match the
             deployed cloud.
     """
-    workspace = open_workspace(source, os.environ, options.sites)
     require_images(workspace.cloud, workspace.images, workspace.folder)
     with lock_workspace(workspace, "govcloud state recover", terminal.note) as (stop, _):
         backends = inputs.make(workspace, options, terminal)
@@ -135,7 +132,7 @@ def _confirm_recovery(
     if found is None:
         return workspace
     ledger.write_ledger(ledger.ledger_path(workspace.source), found)
-    return open_workspace(workspace.source, os.environ, options.sites)
+    return build_workspace(workspace.cloud, workspace.source, workspace.digest, workspace.home, options.sites)
 
 
 class _StateRebuilder:

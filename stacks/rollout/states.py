@@ -24,7 +24,6 @@ from stacks.rollout.plan import is_cloud_resource
 from stacks.rollout.records import BuildRecord, BuildRecordStore, BuildResult
 from stacks.rollout.stack_index import known_stacks, stack_kind, stack_site, stacks_with_state
 from stacks.rollout.terminal import Terminal
-from topology.load import load_cloud
 
 _NAME = re.compile(r"[a-z][a-z0-9-]*(\.[a-z][a-z0-9-]*){2,3}")
 _NO_PASSPHRASE = SecretsCipher("")
@@ -68,23 +67,23 @@ class StatesReport:
         return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "stacks": stacks}
 
 
-def list_states(source: Path | None) -> StatesReport:
-    """Summarize the stacks of a topology's cloud or, without `source`, of every cloud with state on this machine."""
+def list_states(cloud: str | None) -> StatesReport:
+    """Summarize the stacks of one cloud or, without `cloud`, of every cloud with state on this machine."""
     return StatesReport(
         tuple(
             summarize_stack(state_dir, record)
-            for state_dir in _state_directories(source)
+            for state_dir in _state_directories(cloud)
             for record in _records(state_dir)
         )
     )
 
 
-def verify_states(source: Path | None) -> StatesReport:
+def verify_states(cloud: str | None) -> StatesReport:
     """Check each stack's state for unreadable files, unfinished operations, broken dependencies and bad secrets."""
     return StatesReport(
         tuple(
             _verify_stack(state_dir, record)
-            for state_dir in _state_directories(source)
+            for state_dir in _state_directories(cloud)
             for record in _records(state_dir)
         )
     )
@@ -175,9 +174,9 @@ def _parse_deployment(text: str, stack: str, where: str) -> Any:
     return data
 
 
-def _state_directories(source: Path | None) -> tuple[StateDirectory, ...]:
+def _state_directories(cloud: str | None) -> tuple[StateDirectory, ...]:
     root = get_state_root(os.environ)
-    names = list_local_clouds(root) if source is None else (load_cloud(source).name,)
+    names = list_local_clouds(root) if cloud is None else (cloud,)
     return tuple(StateDirectory(root, name) for name in names)
 
 

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import partial
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from govcloud.errors import GovcloudError, OutsideFailed
@@ -22,7 +20,7 @@ from stacks.rollout.plan import StackStatus, dependency_hash, stack_status
 from stacks.rollout.records import BuildRecord
 from stacks.rollout.stack_index import known_stacks
 from stacks.rollout.unrecorded import missing_department_state_error
-from stacks.rollout.workspace import Workspace, open_workspace, removed_stacks
+from stacks.rollout.workspace import Workspace, removed_stacks
 from stacks.sites import Connection, query_sites
 
 Session = Any
@@ -115,13 +113,8 @@ class StatusReport:
         return {"ok": self.exit_code == 0, "exit_code": self.exit_code, "cloud": self.cloud, "sites": sites}
 
 
-def status(source: Path, run_queries: SiteQueryRunner = query_sites) -> StatusReport:
-    """Return the status of every site, from local records and from what the sites report within their timeouts."""
-    return workspace_status(open_workspace(source, os.environ), run_queries)
-
-
 def workspace_status(workspace: Workspace, run_queries: SiteQueryRunner = query_sites) -> StatusReport:
-    """Return the status of every site of a cloud whose topology is already loaded."""
+    """Return the status of every site, from local records and from what the sites report within their timeouts."""
     observations = {site: SiteObservation() for site in workspace.sites}
 
     def observe(site: str, connection: Connection) -> bool:

@@ -1,4 +1,4 @@
-"""Loads a cloud for one command: its topology, addresses, stack definitions, state directory and build records."""
+"""What the stacks need of a cloud: its topology, addresses, stack definitions, state directory and build records."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from govcloud.errors import GovcloudError, TopologyInvalid, WrongUsage
-from govcloud.home import StateDirectory, get_state_directory
+from govcloud.errors import GovcloudError, WrongUsage
+from govcloud.home import StateDirectory
 from govcloud.text import Text
 from stacks.access import read_generations
 from stacks.image_files import image_hashes
@@ -20,9 +20,7 @@ from stacks.rollout.records import BuildRecord, BuildRecordStore
 from stacks.shards import Shard, plan_shards
 from topology.addressing.addresses import AddressPlan
 from topology.addressing.ledger import ledger_path, load_address_plan, read_ledger
-from topology.diagnostics.findings import Severity
 from topology.language.suggestions import suggest_value
-from topology.load import read
 from topology.model import Cloud
 
 SitesCheck = Callable[[Mapping[str, str]], Mapping[str, GovcloudError]]
@@ -79,27 +77,27 @@ class Workspace:
         return {site: self.cloud.sites[site].openstack for site in sites if site in self.cloud.sites}
 
 
-def open_workspace(
-    source: Path, environ: Mapping[str, str], sites: tuple[str, ...] = (), departments: tuple[str, ...] = ()
+def build_workspace(
+    cloud: Cloud,
+    source: Path,
+    digest: str,
+    home: StateDirectory,
+    sites: tuple[str, ...] = (),
+    departments: tuple[str, ...] = (),
 ) -> Workspace:
-    """Load a topology and locate its local state. Writes nothing.
+    """Derive the addresses and stacks of the topology that was read from `source`. Writes nothing.
 
     Raises:
-        TopologyInvalid: carries every error of the topology.
+        TopologyInvalid: the address ledger has errors.
         WrongUsage: a selected site or department is not in the topology.
     """
-    reading = read(source)
-    if reading.cloud is None:
-        raise TopologyInvalid([f for f in reading.findings if f.severity is Severity.ERROR])
-    cloud = reading.cloud
     selected, owners = _select_sites(cloud, sites), select_departments(cloud, departments)
-    home = get_state_directory(cloud.name, environ)
     planned, recorded = load_address_plan(cloud, source), read_ledger(ledger_path(source)).servers
     addresses = keep_pool_addresses(cloud, planned, recorded, lambda stack: read_pool_addresses(home, stack))
     images = image_hashes(cloud, topology_folder(source))
     withheld = list_withheld_sites(cloud, home)
     shards = tuple(shard for shard in plan_shards(cloud, addresses, images, owners, withheld) if shard.site in selected)
-    return Workspace(cloud, source, reading.digest, images, addresses, shards, selected, home, departments=owners)
+    return Workspace(cloud, source, digest, images, addresses, shards, selected, home, departments=owners)
 
 
 def topology_folder(source: Path) -> Path:

@@ -15,10 +15,12 @@ from govcloud.text import Text
 from inventories import routes
 from inventories.routes import RoutesReport, list_routes
 from tests.inventories.recorded import QUANZHOU
+from tests.stacks.commands import open_workspace
 
 
 def build_report(source: Path, home: Path, query_sites: Callable[..., Mapping[str, Any]], *sites: str) -> RoutesReport:
-    return list_routes(source, sites, {"GOVCLOUD_HOME": str(home)}, lambda _: None, query_sites)
+    environ = {"GOVCLOUD_HOME": str(home)}
+    return list_routes(open_workspace(source, environ, sites), environ, lambda _: None, query_sites)
 
 
 def fail_if_queried(*_: Any) -> Mapping[str, Any]:

@@ -12,11 +12,13 @@ import pytest
 from commands.deploy.tables import deployment_plan_tables
 from govcloud.home import get_state_directory
 from inventories.vault import SECRETS_FILE
-from operations.deploy import Maintenance
+from operations import deployment_plan
+from operations.deploy import HostOptions, _Phases
+from playbooks.controller.deployed_cloud import open_cloud
 from stacks.rollout.deployed_topology import MANIFEST_FILE, TOPOLOGY_FOLDER, save_deployed_topology
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
-from stacks.rollout.workspace import open_workspace
+from tests.stacks.commands import open_workspace
 from topology.editing.init import write_template
 
 ALL = {
@@ -32,8 +34,9 @@ DATABASE, TIER = "    kind: postgresql\n", "rpo: 0s,"
 def city(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     """A starter that omits every key with a changed default, with the state that version 1.1 left."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr(Maintenance, "_plan_host_changes", lambda *_: [])
-    monkeypatch.setattr("health.preflight.preflight.require_deployable", lambda _: None)
+    monkeypatch.setattr(deployment_plan, "_plan_host_changes", lambda *_: [])
+    monkeypatch.setattr(deployment_plan, "preview", lambda *_: PlanReport("mycity", "", (), (), ()))
+    monkeypatch.setattr("operations.deploy.require_deployable", lambda _: None)
     path, notes = write_template(tmp_path / "mycity")[0], []
     path.write_text(path.read_text(encoding="utf-8").replace(", size_gb: 5", ""), encoding="utf-8")
     state = get_state_directory("mycity", os.environ).folder
@@ -41,18 +44,17 @@ def city(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     copy.write_bytes(path.read_bytes())
     (state / MANIFEST_FILE).write_text(json.dumps({"source": path.name, "omitted": {}, "replaced": {}}))
     (state / SECRETS_FILE).touch()
-    maintenance = Maintenance(path, SimpleNamespace(note=notes.append))
-    return SimpleNamespace(path=path, copy=copy, state=state, notes=notes, maintenance=maintenance)
+    return SimpleNamespace(path=path, copy=copy, state=state, notes=notes)
 
 
 def plan(city: SimpleNamespace):
-    return city.maintenance.build_plan(PlanReport("mycity", "", (), (), ()), RunOptions())
+    return deployment_plan.plan_deployment(open_cloud(city.path, print), RunOptions(), frozenset(), None)
 
 
 def test_plan_and_the_gate_of_deploy_show_the_changes_until_they_are_deployed(city: SimpleNamespace) -> None:
     """The gate runs before the confirmation."""
     planned, workspace = plan(city), open_workspace(city.path, os.environ)
-    city.maintenance.require_deployable(frozenset(), workspace)
+    _Phases(open_cloud(city.path, city.notes.append), RunOptions(), HostOptions(), None).check(workspace)
 
     assert {tuple(one.values()) for one in planned.document()["defaults"]} == ALL
     assert [message for (message,) in list(deployment_plan_tables(planned))[-2].rows] == city.notes

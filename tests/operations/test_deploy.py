@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
-from threading import Event
-from types import SimpleNamespace
 from typing import Any
+from unittest.mock import MagicMock
 
 import pytest
 
@@ -14,14 +14,16 @@ from commands.deploy.plays import PlayTerminal
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.text import Text
-from operations.deploy import DeployReport, HostOptions, Maintenance, deploy, require_achievable_rpo
+from operations.deploy import DeployReport, HostOptions, deploy, require_achievable_rpo
 from operations.maintenance.rollout import HostRollout
+from playbooks.controller.deployed_cloud import DeployedCloud, open_cloud
 from playbooks.controller.report import ConfigureReport, HostResult, HostVerdict
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackPlan, StackStatus
 from stacks.rollout.report import RunReport
 from stacks.rollout.run import JobResult, JobVerdict
 from tests.inventories import clouds
+from tests.stacks.city import write_city
 from topology.model import Cloud
 
 BUILT = RunReport("city", "deploy", ("east",), (), (), 1.0)
@@ -33,7 +35,7 @@ EMPTY = ConfigureReport("city", (), (), 0.0)
 
 
 @pytest.fixture
-def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+def phases(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     """Replace each phase with a stub that returns a configurable result and records the call."""
     answers: dict[str, Any] = {"build": BUILT, "configure": DONE, "called": []}
 
@@ -44,10 +46,19 @@ def phases(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
 
         return stub
 
-    monkeypatch.setattr("stacks.rollout.deploy.deploy", stub_phase("build"))
-    monkeypatch.setattr("playbooks.controller.configure.configure", stub_phase("configure"))
-    monkeypatch.setattr("operations.deploy.run_smoke_tests", stub_phase("verify"))
-    monkeypatch.setattr("operations.deploy.Maintenance.patch", stub_phase("patch"))
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
+    monkeypatch.chdir(write_city(tmp_path, {"health": 1}).parent)
+    answers["stacks"] = build = MagicMock(stacks=[], report=stub_phase("build"))
+    monkeypatch.setattr(DeployedCloud, "inventory", None)
+    for name, stub in {
+        "plan_build": lambda *_: nullcontext(build),
+        "require_deployable": lambda _: None,
+        "hosts_within_limit": lambda _, options: options,
+        "configure": stub_phase("configure"),
+        "run_smoke_tests": stub_phase("verify"),
+        "patch_hosts": stub_phase("patch"),
+    }.items():
+        monkeypatch.setattr(f"operations.deploy.{name}", stub)
     return answers
 
 
@@ -59,7 +70,7 @@ def test_deploy_that_cannot_configure_also_reports_build_errors(
     def refuse(*_: Any) -> Any:
         raise InputInvalid(Text("no line between them", "没有线路"))
 
-    monkeypatch.setattr("playbooks.controller.configure.configure", refuse)
+    monkeypatch.setattr("operations.deploy.configure", refuse)
     with pytest.raises(InputInvalid):
         run_deploy()
     busy = OutsideFailed(Text("network answers 503", "network 应答 503"))
@@ -72,7 +83,12 @@ def test_deploy_that_cannot_configure_also_reports_build_errors(
 
 
 def run_deploy(until: str = "verify") -> DeployReport:
-    return deploy(Path("city.yaml"), RunOptions(until=until, yes=True), HostOptions(), PlayTerminal(Console()))
+    return deploy(
+        open_cloud(Path("smalltown.yaml"), print),
+        RunOptions(until=until, yes=True),
+        HostOptions(),
+        PlayTerminal(Console()),
+    )
 
 
 @pytest.mark.parametrize(
@@ -148,13 +164,11 @@ def test_department_deploy_configures_only_its_own_hosts(
     hangzhou = (Path(__file__).parents[2] / "topology" / "hangzhou.yaml").read_text(encoding="utf-8")
     added = "\ndepartments:\n  archives: {quota: {vcpus: 1, ram_gb: 1, disk_gb: 1}}\n"
     path.write_text(hangzhou.replace("\ndepartments:\n", added), encoding="utf-8")
-    monkeypatch.setattr(
-        "playbooks.controller.configure.configure", lambda *given: limits.append(given[1].limit) or DONE
-    )
-    monkeypatch.setattr("stacks.rollout.prune.prune", lambda *_: pytest.fail("pruned the whole site"))
+    monkeypatch.setattr("operations.deploy.configure", lambda *given: limits.append(given[1].limit) or DONE)
+    monkeypatch.setattr("operations.deploy.prune", lambda *_: pytest.fail("pruned the whole site"))
     options = RunOptions(refresh=True, until="verify", departments=(department,))
 
-    deploy(path, options, HostOptions(), PlayTerminal(Console("en")))
+    deploy(open_cloud(path, print), options, HostOptions(), PlayTerminal(Console("en")))
 
     assert limits == expected
 
@@ -163,20 +177,16 @@ def test_department_deploy_configures_only_its_own_hosts(
 def overlapped(phases, monkeypatch):
     """The stubs of `phases`, with a build that has the hosts configured before it ends."""
 
-    def build(*_, on_hosts_built, **__):
-        on_hosts_built(Event(), lambda: None)
-        phases["called"].append("build")
-        return phases["build"]
-
     def configure(*_):
         phases["called"].append("configure early")
         if isinstance(phases["configure"], Exception):
             raise phases["configure"]
         return phases["configure"]
 
-    monkeypatch.setattr("stacks.rollout.deploy.deploy", build)
-    monkeypatch.setattr("playbooks.controller.configure.configure_with_lock", configure)
-    monkeypatch.setattr("topology.load.load_cloud", lambda _: SimpleNamespace(name="city"))
+    phases["stacks"].configure_mock(
+        stacks=["one"], can_apply_hosts_first=True, apply_hosts_first=lambda: nullcontext(True)
+    )
+    monkeypatch.setattr("operations.deploy.configure_with_lock", configure)
     return phases
 
 
@@ -209,27 +219,36 @@ def test_hosts_on_another_release_are_left_to_the_reimaging(phases, monkeypatch)
     skipped = {}
 
     def record(phase, result=None):
-        return lambda _, options, *__: skipped.update({phase: options.skip}) or result
+        return lambda _, options, *__, **___: skipped.update({phase: options.skip}) or result
 
-    monkeypatch.setattr("operations.deploy.Maintenance.find_hosts_on_other_release", lambda _: frozenset({"old"}))
-    monkeypatch.setattr("playbooks.controller.configure.configure", record("configure", EMPTY))
-    monkeypatch.setattr("operations.deploy.Maintenance.reimage", record("reimage"))
-    monkeypatch.setattr("operations.deploy.Maintenance.patch", record("patch"))
+    for name in ("has_hosts", "reclaim_all_etcd_space", "probe_configured_hosts", "build_host_maintenance_view"):
+        monkeypatch.setattr(f"operations.deploy.{name}", MagicMock())
+    monkeypatch.setattr(DeployedCloud, "configured_fleet", None)
+    monkeypatch.setattr("operations.deploy.find_release_mismatches", lambda *_: ("old",))
+    monkeypatch.setattr("operations.deploy.configure", record("configure", EMPTY))
+    monkeypatch.setattr("operations.deploy.reimage_hosts", record("reimage"))
+    monkeypatch.setattr("operations.deploy.patch_hosts", record("patch"))
 
-    deploy(Path("city.yaml"), RunOptions(until="verify", yes=True), HostOptions(reimage=True), PlayTerminal(Console()))
+    deploy(
+        open_cloud(Path("smalltown.yaml"), print),
+        RunOptions(until="verify", yes=True),
+        HostOptions(reimage=True),
+        PlayTerminal(Console()),
+    )
 
     assert skipped == {"configure": {"old"}, "reimage": set(), "patch": set()}
     assert phases["called"] == ["build", "verify"]
 
 
+@pytest.mark.usefixtures("phases")
 def test_deployment_that_contradicts_an_rpo_of_zero_is_refused() -> None:
     """An operator who skips `validate` would otherwise get a primary that commits alone."""
     data = clouds.topology()
     require_achievable_rpo(Cloud.model_validate(data))
     data["services"]["citizen-db"]["sync"] = "none"
-    workspace = SimpleNamespace(cloud=Cloud.model_validate(data))
+    cloud = DeployedCloud(Path("smalltown.yaml"), Cloud.model_validate(data), "", print)
 
     with pytest.raises(GateRefused) as refusal:
-        Maintenance(Path("city.yaml"), None).require_deployable(frozenset(), workspace)
+        deploy(cloud, RunOptions(), HostOptions(), None)
 
     assert (refusal.value.code, refusal.value.where) == ("rpo-contradicted", "services.citizen-db.sync")

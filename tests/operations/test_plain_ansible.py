@@ -28,10 +28,10 @@ from playbooks.controller.find_bundle import find_bundle
 from stacks.rollout.deployed_topology import save_deployed_topology
 from stacks.rollout.engines import EMBEDDED
 from stacks.rollout.records import BuildRecord, BuildResult
-from stacks.rollout.workspace import open_workspace
 from tests.inventories.recorded import record
 from tests.inventories.test_hostkeys import key
 from tests.playbooks.plain_ansible import PROGRAM, PlainAnsible
+from tests.stacks.commands import open_workspace
 from topology.editing.init import write_template
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="needs root for a network namespace")]

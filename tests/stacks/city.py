@@ -20,6 +20,7 @@ from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
 from stacks.rollout.preview import DeployBackends
 from stacks.rollout.progress import ProgressBoard
+from stacks.rollout.report import RunReport
 from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 
@@ -134,12 +135,16 @@ class FakeTerminal:
     questions: list[str] = field(default_factory=list)
     shown: list[PlanReport] = field(default_factory=list)
     meanwhile: Any = None
+    built: list[RunReport] = field(default_factory=list)
 
     def note(self, text: Text) -> None:
         self.notes.append(text.en)
 
     def show(self, plan: PlanReport) -> None:
         self.shown.append(plan)
+
+    def show_build_result(self, report: RunReport) -> None:
+        self.built.append(report)
 
     def confirm(self, question: Text, expect: str) -> bool:
         self.questions.append(question.en)

@@ -14,9 +14,9 @@ from stacks.engine.openstack.provider import make_provider_factory
 from stacks.engine.provider import ApiRejected
 from stacks.rollout.claims import find_domain_id
 from stacks.rollout.lost_ledger import read_subnets
-from stacks.rollout.status import status
 from stacks.sites import check_site_logins, connect
 from tests.stacks.city import write_city
+from tests.stacks.commands import status
 from tests.stacks.engine.openstack.certificates import secured
 from tests.stacks.engine.openstack.fake_site import PROJECT, FakeSite, answer
 

@@ -16,8 +16,9 @@ from health.preflight.checks.operator_access import READER_CHECK, TRIAL_SKIPPED
 from health.preflight.facts import ReaderTrial
 from health.preflight.preflight import requirements_by_site
 from health.preflight.report import PreflightReport
-from stacks.rollout.workspace import open_workspace
+from playbooks.controller.deployed_cloud import open_cloud
 from tests.stacks.city import write_city
+from tests.stacks.commands import open_workspace
 
 READ_ONLY, WRITABLE = ReaderTrial(()), ReaderTrial(("block-storage",))
 
@@ -44,7 +45,7 @@ def edit_east(path: Path, **keys: Any) -> None:
 def run_trials(path: Path, **trials: object) -> None:
     needs = requirements_by_site(open_workspace(path, os.environ))
     sites = {site: (evaluate_check(READER_CHECK, needs[site], Mock(reader_trial=one)),) for site, one in trials.items()}
-    record_reader_results(Mock(), path, PreflightReport("smalltown", (READER_CHECK,), sites))
+    record_reader_results(open_cloud(path, print), PreflightReport("smalltown", (READER_CHECK,), sites))
 
 
 def list_granting_sites(path: Path) -> set[str]:

@@ -12,6 +12,7 @@ from commands.deploy import renewal_timer
 from commands.deploy.renewal_timer import install_renewal_timer, remove_renewal_timer
 from commands.timers import SECRET_FILES
 from tests.stacks.city import write_city
+from topology.load import load_cloud
 
 UNIT = "govcloud-secrets-smalltown"
 
@@ -32,7 +33,7 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def install(path: Path) -> str:
-    install_renewal_timer(console := Mock(), path)
+    install_renewal_timer(console := Mock(), load_cloud(path), path)
     return "\n".join(call.args[0].en for call in console.note.mock_calls)
 
 
@@ -46,7 +47,7 @@ def test_the_timer_is_enabled_tried_and_removed(path: Path) -> None:
     (path.parent / "start").touch()
     assert f"because {UNIT} failed" in install(path)
     assert service.read_text() == "edited"
-    remove_renewal_timer(path)
+    remove_renewal_timer(load_cloud(path))
     assert list(renewal_timer.UNITS.iterdir()) == []
 
 

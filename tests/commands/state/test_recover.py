@@ -17,13 +17,14 @@ from stacks.rollout.options import RunOptions
 from stacks.rollout.recover import RecoverInputs
 from stacks.rollout.recover_report import RecoverReport
 from stacks.rollout.states import StackSummary
+from stacks.rollout.workspace import Workspace
 from tests.stacks.city import FakeTerminal, write_city
 
 
 def recovered(
     path: Path, monkeypatch: pytest.MonkeyPatch, servers: dict[str, str], terminal: FakeTerminal
 ) -> RecoverReport:
-    def rebuild(_: Path, __: RunOptions, ___: FakeTerminal, given: RecoverInputs) -> RecoverReport:
+    def rebuild(_: Workspace, __: RunOptions, ___: FakeTerminal, given: RecoverInputs) -> RecoverReport:
         if servers:
             given.remember(servers)
         rows = [StackSummary("smalltown.east.health", "embedded", "done", "now", 5)] if servers else []

@@ -29,6 +29,7 @@ from health.status.report import evaluate_health
 from inventories.credentials import refresh_secrets
 from inventories.hosts import build_host_registry
 from inventories.operator_credentials import _open_vault_in
+from playbooks.controller.deployed_cloud import open_cloud
 from stacks.rollout.status import SiteObservation, SiteStatus, StatusReport, workspace_status
 from tests.dr_drills import city
 from tests.dr_drills.city import NAME
@@ -166,7 +167,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_status_before_first_configuration_omits_services(home: Path) -> None:
     """Without credentials no host has been configured, so only sites are reported."""
-    report = collect_status(city.QUANZHOU)
+    report = collect_status(open_cloud(city.QUANZHOU, print))
 
     assert report.services is None
     assert report.document()["things"] is None
@@ -185,7 +186,7 @@ def test_status_after_configuration_uses_stored_credentials(home: Path, monkeypa
     )
     monkeypatch.setattr(health.status.report, "probe_fleet", lambda _, web, *__: keys.append(web.keys) or city.well())
 
-    report = collect_status(city.QUANZHOU)
+    report = collect_status(open_cloud(city.QUANZHOU, print))
 
     assert report.services
     assert report.services.findings == ()
@@ -193,7 +194,7 @@ def test_status_after_configuration_uses_stored_credentials(home: Path, monkeypa
     assert keys[0].passwords["certificates"]
 
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "another phrase")
-    wrong = collect_status(city.QUANZHOU)
+    wrong = collect_status(open_cloud(city.QUANZHOU, print))
 
     assert wrong.trouble
     assert keys[1] is None

@@ -11,9 +11,10 @@ import yaml
 from govcloud.errors import GateRefused
 from health.preflight.preflight import require_deployable
 from stacks.access import GENERATION_KEY
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace
 from tests.health.preflight.test_preflight import record_as_deployed
 from tests.inventories import clouds
+from tests.stacks.commands import open_workspace
 
 ARCHIVE = {"archive": {"file": "mysql.tar.xz", "sha256": "a" * 64}}
 

@@ -18,9 +18,10 @@ from commands.registration import run_cli
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.text import Text
 from health.preflight.preflight import require_deployable, requirements_by_site
-from stacks.rollout.workspace import Workspace, open_workspace
+from stacks.rollout.workspace import Workspace
 from tests.health.preflight import stock_site, town
 from tests.stacks import small
+from tests.stacks.commands import open_workspace
 from tests.stacks.engine.openstack.fake_site import PROJECT, FakeSite, answer
 
 ROLES = "/identity/v3/roles"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
-from pathlib import Path
 from threading import Event
+from types import SimpleNamespace
 
 import pytest
 
@@ -25,7 +25,6 @@ from health.verdicts import CheckResult, Verdict
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
 from operations.maintenance import restart_order
-from operations.maintenance.deployed_cloud import DeployedCloud
 from operations.maintenance.restart_order import (
     RestartCoordinator,
     ServiceRestartState,
@@ -104,7 +103,7 @@ class ScriptedCoordinator(RestartCoordinator):
     """A coordinator that observes the given states in turn and then repeats the last one."""
 
     def __init__(self, *states: ServiceRestartState) -> None:
-        super().__init__(DeployedCloud(Path("city.yaml"), lambda _: None), lambda *_: None, 0.05)
+        super().__init__(SimpleNamespace(note=lambda _: None), lambda *_: None, 0.05)
         self.progress = ProgressWatch()
         self.states, self.switched_from = list(states), list[str]()
 

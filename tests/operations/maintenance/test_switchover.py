@@ -46,7 +46,12 @@ def build_cloud(**variables):
     configured = SimpleNamespace(read=lambda: dict.fromkeys((*hosts, REMOVED)))
     fleet = Fleet.from_variables(hosts)
     return SimpleNamespace(
-        credentials=KEYS, fleet=fleet, variables=hosts, configured=configured, inventory=None, note=Mock()
+        operator=Mock(),
+        configured_fleet=fleet,
+        configured_variables=hosts,
+        configured=configured,
+        inventory=None,
+        note=Mock(),
     )
 
 
@@ -61,6 +66,7 @@ def patroni(monkeypatch):
     for name, value in {
         "PLAN_TIMEOUT_S": 0.0,
         "connect_hosts": Mock(),
+        "build_probe_credentials": lambda _: KEYS,
         "ClusterObserver": None,
         "send_patroni_request": mocks.request,
         "_read_members": lambda *_: mocks.members,

@@ -21,13 +21,14 @@ def test_result_reaches_the_servers_that_answer(ready, tmp_path, monkeypatch):
         subprocess.run(argv, check=True, timeout=seconds)
 
     registry = SimpleNamespace(of_kind=lambda _: [SimpleNamespace(name=name) for name in ("away", "near")])
-    monkeypatch.setattr(publish, "open_inventory", lambda *_: SimpleNamespace(registry=registry))
-    monkeypatch.setattr(publish, "connect_hosts", lambda _: SimpleNamespace(run=run, close=lambda: None))
     monkeypatch.setattr(publish, "EXPORTER_FOLDER", str(tmp_path))
     ready.change_hosts(logins={})
     notes = []
+    cloud = SimpleNamespace(
+        cloud=ready.evidence.workspace.cloud, registry=registry, hosts=SimpleNamespace(run=run), note=notes.append
+    )
 
-    publish.publish_readiness(ready.evidence, judge_readiness(ready.evidence), notes.append)
+    publish.publish_readiness(cloud, ready.evidence, judge_readiness(ready.evidence))
 
     (file,) = tmp_path.glob("readiness.*.prom")
     values = {labels.get("check", name): value for name, labels, value in parse_samples(file.read_text())}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -11,6 +12,7 @@ from pathlib import Path
 from govcloud.text import Text
 from inventories.ansible import SshTarget
 from playbooks.controller.configure import ConfigureBackends, configure
+from playbooks.controller.deployed_cloud import DeployedCloud, open_cloud
 from playbooks.controller.events import AnsibleEvent, PlayStarted, RunFinished, TaskOutcome, TaskResult
 from playbooks.controller.login import HostAccessBackends
 from playbooks.controller.passes import FINAL_TASK_NAME
@@ -102,6 +104,14 @@ def enter(address: str, _: SshTarget) -> SshProbeResult:
     return SshProbeResult(0, f"{int(now)}\n1000000\n", "", now, now)
 
 
+def find_bundle(*_: object) -> Path | None:
+    return Path(os.environ["GOVCLOUD_HOME"]) / "bundle-1"
+
+
+def open_quanzhou() -> DeployedCloud:
+    return open_cloud(QUANZHOU, lambda _: None, find_bundle)
+
+
 def run_configure(
     ansible: FakeAnsible,
     options: ConfigureOptions = ALL,
@@ -109,7 +119,7 @@ def run_configure(
     access: HostAccessBackends | None = None,
 ) -> ConfigureReport:
     return configure(
-        QUANZHOU,
+        open_quanzhou(),
         options,
         console or FakeConsole(),
         ConfigureBackends(access or HostAccessBackends(consoles, enter), ansible),

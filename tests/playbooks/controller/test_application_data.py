@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -21,8 +21,10 @@ from playbooks.controller.application_data import (
     plan_data_changes,
     read_data_record,
 )
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
+from stacks.rollout.report import RunReport
 from tests.dr_drills.error_codes import raises_code
 from tests.inventories import clouds
 from tests.inventories.recorded import record
@@ -138,21 +140,18 @@ def test_deploy_is_refused_before_it_builds_or_prunes(
     home: StateDirectory, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, refresh: bool
 ) -> None:
     """With the data named, it gets as far as building."""
-    cloud, changed = build_cloud(needs={}), []
-
-    def build(*_: Any, gate: Any, **__: Any) -> Any:
-        gate(SimpleNamespace(cloud=cloud, home=home, source=home.folder / "city.yaml"))
-        changed.append("build")
-        return Mock()
-
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
-    monkeypatch.setattr("topology.load.load_cloud", lambda _: cloud)
-    monkeypatch.setattr("stacks.rollout.deploy.deploy", build)
-    monkeypatch.setattr("stacks.rollout.prune.prune", lambda *_: changed.append("prune") or [])
-    monkeypatch.setattr("health.preflight.preflight.require_deployable", lambda _: None)
+    cloud, changed = DeployedCloud(tmp_path / "city.yaml", build_cloud(needs={}), "", print), []
+    build = Mock(
+        confirm=lambda: changed.append("build"), apply=list, results=[], restarts=Mock(services={}, applications={})
+    )
+    build.report.return_value = RunReport("smallcity", "deploy", (), (), (), 0.0)
+    monkeypatch.setattr("operations.deploy.plan_build", lambda *_: nullcontext(build))
+    monkeypatch.setattr("operations.deploy.prune", lambda *_: changed.append("prune") or [])
+    monkeypatch.setattr("operations.deploy.require_deployable", lambda _: None)
     with raises_code(GateRefused, "application-data-undeclared"):
-        deploy(Path("city.yaml"), RunOptions(refresh=refresh), HostOptions(), Mock())
+        deploy(cloud, RunOptions(refresh=refresh), HostOptions(), MagicMock())
     assert changed == []
 
-    deploy(Path("city.yaml"), RunOptions(), HostOptions(retire_data=frozenset({DATABASE, ACCOUNT})), Mock())
+    deploy(cloud, RunOptions(), HostOptions(retire_data=frozenset({DATABASE, ACCOUNT})), MagicMock())
     assert changed == ["build"]

@@ -29,9 +29,10 @@ from playbooks.controller.report import ConfigureReport, HostVerdict
 from playbooks.controller.runner import AnsibleRun
 from playbooks.controller.selection import ConfigureOptions
 from tests.inventories import recorded
-from tests.inventories.recorded import QUANZHOU, record
+from tests.inventories.recorded import record
 from tests.inventories.test_boot import CONSOLES
 from tests.inventories.test_hostkeys import block, key
+from tests.playbooks.controller import fakes
 from tests.playbooks.controller.fakes import (
     APP,
     BASE,
@@ -67,7 +68,6 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> StateDirectory:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "for tests")
     monkeypatch.setattr(configure_module, "read_plays", lambda: (BASE, ETCD, APP))
-    monkeypatch.setattr(configure_module, "find_bundle", lambda _, __: tmp_path / "bundle-1")
     made = get_state_directory("quanzhou", {"GOVCLOUD_HOME": str(tmp_path)})
     record(made, HOSTS, "a private key")
     return made
@@ -291,7 +291,7 @@ def test_configure_without_a_bundle_names_the_command_that_makes_one(
     home: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Without a bundle, hosts could not install packages."""
-    monkeypatch.setattr(configure_module, "find_bundle", lambda _, __: None)
+    monkeypatch.setattr(fakes, "find_bundle", lambda _, __: None)
 
     with pytest.raises(InputInvalid) as caught:
         run_configure(FakeAnsible())
@@ -346,7 +346,7 @@ def test_secret_in_a_failure_reason_is_redacted(home: StateDirectory) -> None:
         return RunFinished("failed", 2)
 
     report = configure(
-        QUANZHOU,
+        fakes.open_quanzhou(),
         ConfigureOptions(("files",), yes=True),
         FakeConsole(),
         ConfigureBackends(HostAccessBackends(consoles, enter), run),

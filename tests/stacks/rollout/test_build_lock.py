@@ -14,10 +14,9 @@ import pytest
 from govcloud.errors import GateRefused
 from stacks.engine import secrets
 from stacks.rollout.build_lock import lock_for_build
-from stacks.rollout.deploy import deploy
 from stacks.rollout.options import RunOptions
-from stacks.rollout.workspace import open_workspace
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy, open_workspace
 from tests.stacks.store.operators import Operator
 
 EAST, WEST = RunOptions(("east",)), RunOptions(("west",), yes=True)

@@ -14,15 +14,16 @@ import pytest
 from govcloud.errors import GateRefused, InputInvalid, Interrupted, OutcomeUnknown, SiteUnreachable
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
+from operations import deploy as deployment
+from playbooks.controller.deployed_cloud import open_cloud
 from stacks.engine.events import Op, ResourceFailure
-from stacks.rollout.deploy import deploy, preview
-from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackStatus
 from stacks.rollout.report import RunReport
 from stacks.rollout.run import JobVerdict
 from stacks.rollout.workspace import Workspace
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
+from tests.stacks.commands import deploy, destroy, preview
 from topology.addressing.ledger import ledger_path
 
 TWO = {"health": 4, "roads": 4}
@@ -172,7 +173,9 @@ def test_unconfirmed_deploy_changes_nothing(tmp_path: Path, fake_cloud: FakeClou
     assert not (tmp_path / "smalltown.addresses.yaml").exists()
 
 
-def test_deploy_refused_by_its_gate_changes_nothing(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+def test_deploy_refused_by_its_gate_changes_nothing(
+    tmp_path: Path, fake_cloud: FakeCloud, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The gate checks the selected sites before the user is prompted."""
     asked = []
 
@@ -180,9 +183,10 @@ def test_deploy_refused_by_its_gate_changes_nothing(tmp_path: Path, fake_cloud: 
         asked.append(workspace.sites)
         raise GateRefused(Text("it cannot be built there yet", "尚不能在此建设"), code="test-gate")
 
-    terminal = FakeTerminal()
+    monkeypatch.setattr(deployment, "require_deployable", gate)
+    cloud, terminal = open_cloud(write_city(tmp_path, TWO), print), FakeTerminal()
     with pytest.raises(GateRefused) as caught:
-        deploy(write_city(tmp_path, TWO), RunOptions(), terminal, backends(fake_cloud), gate)
+        deployment.deploy(cloud, RunOptions(), deployment.HostOptions(), terminal, backends(fake_cloud))
     assert caught.value.code == "test-gate"
     assert (asked, terminal.questions, fake_cloud.deployed) == ([("east", "west")], [], {})
 

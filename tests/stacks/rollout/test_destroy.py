@@ -8,11 +8,10 @@ from pathlib import Path
 import pytest
 
 from govcloud.errors import GateRefused
-from stacks.rollout.deploy import deploy
-from stacks.rollout.destroy import destroy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.run import JobVerdict
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
+from tests.stacks.commands import deploy, destroy
 
 
 @pytest.fixture

@@ -12,8 +12,7 @@ import pytest
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
 from stacks.engine.events import Op, ResourceChange, RunOutcome
-from stacks.rollout.deploy import deploy
-from stacks.rollout.drift import DriftItem, DriftKind, drift
+from stacks.rollout.drift import DriftItem, DriftKind
 from stacks.rollout.engines import EngineOptions
 from stacks.rollout.options import RunOptions
 from stacks.rollout.parity import SiteSummary, expected_summary
@@ -22,6 +21,7 @@ from stacks.rollout.site_inventory import SiteInventory, SiteResource
 from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 from tests.stacks.city import PROJECT, FakeCloud, FakeEngine, FakeTerminal, backends, fake_claims, urn, write_city
+from tests.stacks.commands import deploy, drift
 
 TWO = {"health": 4, "roads": 4}
 

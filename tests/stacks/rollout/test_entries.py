@@ -10,11 +10,9 @@ import yaml
 
 from govcloud.errors import InputInvalid, SiteUnreachable
 from govcloud.text import Text
-from stacks.rollout.deploy import deploy, preview
-from stacks.rollout.drift import drift
 from stacks.rollout.options import RunOptions
-from stacks.rollout.status import status
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy, drift, preview, status
 
 
 @pytest.fixture

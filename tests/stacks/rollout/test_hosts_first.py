@@ -10,10 +10,11 @@ import pytest
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
 from govcloud.locks import hold_cloud_lock
+from playbooks.controller.report import ConfigureReport
 from stacks.engine.events import Op, ResourceFailure
-from stacks.rollout.deploy import deploy
 from stacks.rollout.options import RunOptions
 from tests.stacks.city import FakeCloud, FakeEngine, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy
 
 SERVICE = """\
 images: {debian-12: {file: debian.raw}}
@@ -35,10 +36,11 @@ def city(tmp_path, monkeypatch):
     return path
 
 
-def build(path, sites, on_hosts_built):
-    return deploy(
-        path, RunOptions(yes=True, parallel=1), FakeTerminal(), backends(sites), on_hosts_built=on_hosts_built
-    )
+NO_HOSTS = ConfigureReport("smalltown", (), (), 0.0)
+
+
+def build(path, sites):
+    return deploy(path, RunOptions(yes=True, parallel=1, until="configure"), FakeTerminal(), backends(sites))
 
 
 def test_hosts_are_configured_under_the_lock_while_others_build(city, monkeypatch):
@@ -49,26 +51,31 @@ def test_hosts_are_configured_under_the_lock_while_others_build(city, monkeypatc
         assert shard.stack not in OTHERS or configured.wait(20)
         return build_stack(engine, shard, run)
 
-    def configure(_stop, _push_state):
+    def configure(*_):
         seen.append(set(sites.deployed))
         configured.set()
         with pytest.raises(GateRefused), hold_cloud_lock(get_state_directory("smalltown", os.environ).lock, "other"):
             pass
+        return NO_HOSTS
 
     monkeypatch.setattr(FakeEngine, "build", build_slowly)
-    report = build(city, sites, configure)
+    monkeypatch.setattr("operations.deploy.configure_with_lock", configure)
+    report = build(city, sites)
 
     assert seen == [NEEDED]
     assert (report.exit_code, set(sites.deployed)) == (0, NEEDED | OTHERS)
 
 
 @pytest.mark.parametrize("failing", ["smalltown.east.roads", "smalltown.west.foundation"])
-def test_hosts_wait_for_the_whole_build_if_one_of_their_stacks_fails(city, failing):
-    """The caller then configures the hosts that exist, after the build."""
+def test_hosts_wait_for_the_whole_build_if_one_of_their_stacks_fails(city, failing, monkeypatch):
+    """The hosts that exist are then configured after the build."""
     sites, calls = FakeCloud(failures={failing: ResourceFailure("urn", Op.CREATE, "refused")}), []
 
-    report = build(city, sites, lambda *given: calls.append(given))
+    monkeypatch.setattr("operations.deploy.configure_with_lock", lambda *_: calls.append("during"))
+    monkeypatch.setattr("operations.deploy.configure", lambda *_: calls.append("after") or NO_HOSTS)
+
+    report = build(city, sites)
 
     assert report.exit_code != 0
     assert "smalltown.east.health" in sites.deployed
-    assert calls == []
+    assert calls == ["after"]

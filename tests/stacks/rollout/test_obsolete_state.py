@@ -8,12 +8,12 @@ import pytest
 import yaml
 
 from stacks.access import GENERATION_KEY
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.obsolete_state import ARCHIVE_FOLDER, obsolete_records, records_with_generation
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackStatus
 from stacks.rollout.records import BuildRecord, BuildResult
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
+from tests.stacks.commands import deploy, preview
 
 ONE = {"health": 4}
 YES = RunOptions(yes=True)

@@ -25,7 +25,6 @@ from stacks.engine.provider import Properties
 from stacks.engine.values import reveal_secrets
 from stacks.rollout import embedded
 from stacks.rollout.claims import NETWORK, PROJECT, ExistingObject, SiteClaims, match_claims
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.embedded import EmbeddedEngine
 from stacks.rollout.lost_ledger import SUBNET, ListedSubnet
 from stacks.rollout.options import RunOptions
@@ -39,6 +38,7 @@ from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 from tests.stacks import small
 from tests.stacks.city import FakeTerminal, records_of
+from tests.stacks.commands import deploy, open_workspace, preview
 from tests.stacks.memory import USER, MemoryProvider, MemorySite
 
 pytestmark = pytest.mark.slow
@@ -116,7 +116,7 @@ class DeployedCloud:
 
     def recover(self, *sites: str, keys: Sequence[Path] = (), says: str = "yes") -> RecoverReport:
         given = RecoverInputs(self.servers.update, [read_private_key(key) for key in keys], self.make, self.subnets)
-        return recover(self.path, RunOptions(sites), FakeTerminal(says), given)
+        return recover(open_workspace(self.path, os.environ, sites), RunOptions(sites), FakeTerminal(says), given)
 
 
 @pytest.fixture(scope="module")

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from threading import Event
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 import yaml
@@ -16,16 +18,15 @@ from govcloud.text import Text
 from stacks.engine.secrets import SecretsCipher
 from stacks.rollout import embedded
 from stacks.rollout.claims import SiteClaims
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.effects import INSTANCE
 from stacks.rollout.embedded import EmbeddedEngine
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
 from stacks.rollout.report import RunReport
-from stacks.rollout.rolling import select_first_server
 from stacks.rollout.workspace import Workspace
 from tests.stacks import small
 from tests.stacks.city import FakeTerminal, records_of
+from tests.stacks.commands import deploy, preview
 from tests.stacks.memory import MemorySite
 from tests.stacks.recorder import REACH
 from topology.addressing import ledger
@@ -60,8 +61,9 @@ class SmallCloud:
         path.write_text(yaml.safe_dump(self.data, allow_unicode=True, sort_keys=False), encoding="utf-8")
         return path
 
-    def deploy(self, turn: Any = select_first_server) -> RunReport:
-        return deploy(self.write(), RunOptions(yes=True), FakeTerminal(), self.make, turn=turn)
+    def deploy(self, turn: Any = None) -> RunReport:
+        with patch("operations.deploy.RestartCoordinator", return_value=turn) if turn else nullcontext():
+            return deploy(self.write(), RunOptions(yes=True), FakeTerminal(), self.make)
 
     def flavors(self) -> Mapping[str, str]:
         """Return the name of each database server's flavor."""

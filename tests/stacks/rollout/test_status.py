@@ -15,12 +15,12 @@ import pytest
 from commands.status.health import build_site_row
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
-from stacks.rollout.deploy import deploy
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import StackStatus
-from stacks.rollout.status import SiteObservation, count_queries, count_site_resources, status
+from stacks.rollout.status import SiteObservation, count_queries, count_site_resources
 from stacks.sites import Connection, query_sites
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy, status
 from tests.stacks.engine.openstack.fake_site import FakeSite, answer
 
 Query = Callable[[str, Connection], bool]

@@ -13,10 +13,10 @@ import yaml
 
 from govcloud.errors import GateRefused
 from stacks.engine.events import Op
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.options import RunOptions
 from tests.dr_drills.error_codes import raises_code
 from tests.stacks.city import FakeTerminal
+from tests.stacks.commands import deploy, preview
 from tests.stacks.rollout.test_recover import DeployedCloud
 from tests.topology.renamed_town import rename_department, rename_entry
 from topology.addressing.ledger import ledger_path

@@ -12,14 +12,11 @@ from govcloud.errors import GovcloudError, SiteUnreachable, StateMissing
 from govcloud.text import Text
 from stacks.engine.events import Op
 from stacks.rollout.claims import PROJECT, ExistingObject, match_claims, read_claims
-from stacks.rollout.deploy import deploy, preview
-from stacks.rollout.destroy import destroy
-from stacks.rollout.drift import drift
 from stacks.rollout.options import RunOptions
 from stacks.rollout.preview import DeployBackends
-from stacks.rollout.workspace import open_workspace
 from stacks.shards import plan_shards
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, records_of, write_city
+from tests.stacks.commands import deploy, destroy, drift, open_workspace, preview
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 

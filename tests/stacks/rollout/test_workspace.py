@@ -8,9 +8,9 @@ import pytest
 
 from commands.tables import plan_tables, run_tables
 from govcloud.errors import GateRefused, WrongUsage
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.options import RunOptions
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy, preview
 
 ALL = RunOptions(yes=True)
 HEALTH = RunOptions(yes=True, departments=("health",))

@@ -12,10 +12,10 @@ import pytest
 import cli
 from commands.registration import run_cli
 from govcloud.home import get_state_directory
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.options import RunOptions
 from stacks.store import sharing
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy, preview
 
 YES = RunOptions(yes=True)
 DEPARTMENTS = {"health": 4, "water": 4}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -12,14 +11,13 @@ import pytest
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
 from govcloud.text import Text
-from operations import deploy as operation
 from playbooks.controller.report import ConfigureReport
-from stacks.rollout.deploy import deploy, preview
 from stacks.rollout.deployed_topology import choose_approvers_file
 from stacks.rollout.joining import join_backend
 from stacks.rollout.options import RunOptions
 from stacks.store.sharing import pull_state
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import preview, run_deployment
 
 pytestmark = pytest.mark.usefixtures("fast_backend")
 BUILD = RunOptions(yes=True, until="build")
@@ -34,8 +32,6 @@ class Machines:
             (root / name).mkdir()
         monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", "of all")
         monkeypatch.setenv("GOVCLOUD_HOME", str(root / "main-home"))
-        monkeypatch.setattr("stacks.rollout.deploy.deploy", partial(deploy, make=backends(self.sites)))
-        monkeypatch.setattr("health.preflight.preflight.require_deployable", lambda _: None)
         self.topology = write_city(root / "main", {"health": 4})
         self.approvers = self.topology.with_suffix(".approvers")
         self.approvers.write_text("# li, chen\n")
@@ -48,7 +44,7 @@ class Machines:
         """Deploy, and return the warnings."""
         terminal, notes = FakeTerminal(), []
         terminal.note = lambda text: notes.append(text.en)
-        assert operation.deploy(self.topology, options, operation.HostOptions(), terminal).exit_code == 0
+        assert run_deployment(self.topology, options, terminal, backends(self.sites)).exit_code == 0
         return "\n".join(notes)
 
     def plan(self):
@@ -147,12 +143,12 @@ def test_change_to_hosts_alone_arrives_only_once_it_is_confirmed(joined, monkeyp
         raise GateRefused(Text("no", "否"), code="not-confirmed")
 
     joined.topology.write_text(joined.topology.read_text() + "# changed\n")
-    monkeypatch.setattr("playbooks.controller.configure.configure", decline)
+    monkeypatch.setattr("operations.deploy.configure", decline)
     with pytest.raises(GateRefused):
         joined.deploy(RunOptions(until="configure"))
     assert "# changed" not in joined.join().clouds[0].topology.read_text()
 
-    monkeypatch.setattr("playbooks.controller.configure.configure", lambda *_: ConfigureReport("smalltown", (), (), 0))
+    monkeypatch.setattr("operations.deploy.configure", lambda *_: ConfigureReport("smalltown", (), (), 0))
     joined.deploy(RunOptions(until="configure"))
     assert "# changed" in joined.join().clouds[0].topology.read_text()
 

@@ -11,10 +11,10 @@ import pytest
 import cli
 from commands.registration import run_cli
 from govcloud.errors import GateRefused
-from stacks.rollout.deploy import preview
 from stacks.rollout.options import RunOptions
 from stacks.store import version
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import preview
 from tests.stacks.store.operators import CLOUD, Operator, format_address, read_tree
 
 pytestmark = pytest.mark.usefixtures("fast_backend")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -12,11 +13,13 @@ import typer
 from cli import app
 from commands.registration import run_cli
 from govcloud.errors import GateRefused, InputInvalid
-from stacks.rollout.deploy import deploy
-from stacks.rollout.deployed_topology import lock_and_save_topology, read_deployed_files
+from govcloud.home import get_state_directory
+from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.controller.report import ConfigureReport
+from stacks.rollout.deployed_topology import read_deployed_files
 from stacks.rollout.options import RunOptions
-from stacks.rollout.workspace import Workspace
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
+from tests.stacks.commands import deploy
 from topology.addressing.ledger import ledger_path, read_ledger
 from topology.derived.program_files import read_files_folder
 from topology.language.read_once import freeze_inputs, have_inputs_changed
@@ -51,25 +54,39 @@ def test_edits_reach_no_thread_until_the_block_ends(path: Path) -> None:
     assert (set(load_cloud(path).departments), read_files_folder(program)[0].content) == (set(TWO), b"edited")
 
 
-def test_the_record_has_the_confirmed_files_and_the_new_ledger(path: Path) -> None:
+def test_the_record_has_the_confirmed_files_and_the_new_ledger(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A deployment that changes only hosts saves its topology last, long after it was read."""
-    (approvers := path.with_suffix(".approvers")).write_text("confirmed")
-    confirmed, seen = path.read_bytes(), list[Workspace]()
+    (approvers := path.with_suffix(".approvers")).write_text("# first")
+    sites, configured = FakeCloud(), []
+    deploy(path, RunOptions(), FakeTerminal(), backends(sites))
+    approvers.write_text("# confirmed")
+    confirmed = path.read_bytes()
 
-    def edit(_: str) -> None:
+    def edit_and_configure(cloud: DeployedCloud, *_: Any) -> ConfigureReport:
         write_city(path.parent, TWO)
-        approvers.write_text("edited")
+        approvers.write_text("# edited")
+        cloud.refresh()
+        configured.append(set(cloud.registry.cloud.departments))
+        return ConfigureReport("smalltown", (), (), 0.0)
 
-    with freeze_inputs():
-        deploy(path, RunOptions(), FakeTerminal(), backends(FakeCloud()), seen.append, prepare=edit)
-        lock_and_save_topology(seen[0], print)
-        assert read_ledger(ledger_path(path)) == seen[0].addresses.ledger
+    monkeypatch.setattr("operations.deploy.configure", edit_and_configure)
+    deploy(path, RunOptions(until="configure"), FakeTerminal(), backends(sites))
 
-    assert read_deployed_files(seen[0].home.folder) == {
+    assert configured == [set(ONE)]
+    assert read_deployed_files(get_state_directory("smalltown", os.environ).folder) == {
         path.name: confirmed,
-        approvers.name: b"confirmed",
+        approvers.name: b"# confirmed",
         ledger_path(path).name: ledger_path(path).read_bytes(),
     }
+
+
+def test_a_frozen_command_sees_the_ledger_that_it_wrote(path: Path) -> None:
+    """The hosts' addresses come from the ledger."""
+    with freeze_inputs():
+        deploy(path, RunOptions(), FakeTerminal(), backends(FakeCloud()))
+        seen = read_ledger(ledger_path(path))
+    assert seen.departments
+    assert seen == read_ledger(ledger_path(path))
 
 
 def test_approvers_changed_during_the_prompt_are_refused(path: Path) -> None:
@@ -85,7 +102,7 @@ def test_approvers_changed_during_the_prompt_are_refused(path: Path) -> None:
     [
         (["deploy"], "operations.deploy.deploy"),
         (["destroy"], "stacks.rollout.destroy.destroy"),
-        (["secrets", "renew"], "commands.secrets_group._load_credentials"),
+        (["secrets", "renew"], "commands.secrets_group.load_credentials"),
         (["switchover"], "commands.recover.run.switchover"),
         (["recover"], "commands.recover.run.recover"),
     ],

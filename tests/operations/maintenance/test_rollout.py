@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
 from threading import Event
+from types import SimpleNamespace
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
+from operations.maintenance.rollout import restart_servers
 from stacks.engine.events import Op, ResourceChange, ResourceFailure, RunOutcome
+from stacks.rollout.deploy import StackBuild
 from stacks.rollout.effects import EFFECT_RULES, INSTANCE, AffectedServers, ServerSize, StackServer
 from stacks.rollout.plan import PlanReport, StackPlan, StackStatus
-from stacks.rollout.rolling import RollingRestart, merge_results, select_first_server
+from stacks.rollout.rolling import merge_results
 from stacks.rollout.run import JobResult, JobVerdict
 
 SITES = ("east", "west", "far")
@@ -24,17 +26,25 @@ def resized(owner: str, service: str = "", sites: Sequence[str] = SITES, row: st
     return AffectedServers(RULES[row], owner, service, servers, ServerSize(), ServerSize())
 
 
-@dataclass
-class FakeRunner:
-    """A fake stack runner that records the servers released for each call and fails the stack `broken`."""
+FIRST = [JobResult(stack, JobVerdict.DONE, RunOutcome(api_calls=1)) for stack in STACKS]
 
-    rolling: RollingRestart
-    before: frozenset[str] = frozenset()
-    released: list[list[str]] = field(default_factory=list)
-    broken: str = ""
 
-    def __call__(self, stacks: Sequence[StackPlan]) -> list[JobResult]:
-        now = self.rolling.waiting
+class FakeBuild(StackBuild):
+    """A build after its first run. It records the servers released for each later run, and fails the stack `broken`."""
+
+    _applier = SimpleNamespace(apply_stack=None)
+
+    def __init__(self, *touched: AffectedServers) -> None:
+        plan, terminal = PlanReport("c", "d", SITES, STACKS, (), touched), SimpleNamespace(note=lambda _: None)
+        super().__init__(None, None, terminal, None, plan, Event(), None, None, 0.0, list(FIRST))
+        self.before, self.released, self.broken = self.restarts.waiting, [], ""
+
+    def roll(self, turn=lambda _, servers, __: servers[0] if servers else "") -> list[JobResult]:
+        restart_servers(self, turn)
+        return list(merge_results(self.results))
+
+    def _run(self, stacks: Sequence[StackPlan], _: object) -> list[JobResult]:
+        now = self.restarts.waiting
         self.released.append(sorted(self.before - now))
         self.before = now
         return [self._one(stack) for stack in stacks]
@@ -47,14 +57,6 @@ class FakeRunner:
         )
 
 
-def rolling(*touched: AffectedServers, turn: object = select_first_server) -> tuple[RollingRestart, FakeRunner]:
-    restart = RollingRestart(PlanReport("c", "d", SITES, STACKS, (), touched), turn, lambda _: None)  # type: ignore[arg-type] # a lambda
-    return restart, FakeRunner(restart, restart.waiting)
-
-
-FIRST = [JobResult(stack, JobVerdict.DONE, RunOutcome(api_calls=1)) for stack in STACKS]
-
-
 def test_service_servers_restart_one_at_a_time() -> None:
     """Servers restart in the selected order, and the last one is also waited for."""
     asked: list[tuple[str, int]] = []
@@ -63,25 +65,23 @@ def test_service_servers_restart_one_at_a_time() -> None:
         asked.append((service, len(servers)))
         return servers[-1] if servers else ""
 
-    restart, runner = rolling(resized("db", "db"), resized("quorum", "quorum"), turn=last_first)
-    assert restart.held["c.east.data"] == {"db-east", "quorum-east"}
-    ended = restart.run(FIRST, runner, Event())
+    build = FakeBuild(resized("db", "db"), resized("quorum", "quorum"))
+    assert build.restarts.held["c.east.data"] == {"db-east", "quorum-east"}
+    ended = build.roll(last_first)
 
-    assert runner.released == [[f"{name}-{site}"] for name in ("db", "quorum") for site in reversed(SITES)]
+    assert build.released == [[f"{name}-{site}"] for name in ("db", "quorum") for site in reversed(SITES)]
     assert asked == [(name, count) for name in ("db", "quorum") for count in (3, 2, 1, 0)]
     assert [(end.verdict, end.outcome.api_calls) for end in ended if end.outcome] == [(JobVerdict.DONE, 3)] * 3
-    assert not restart.waiting
+    assert not build.restarts.waiting
 
 
 def test_applications_restart_in_parallel_one_server_each() -> None:
     """Single servers and replacements are not deferred."""
-    restart, runner = rolling(
-        resized("shop"), resized("portal"), resized("one", sites=("east",)), resized("x", row="replace")
-    )
-    assert restart.waiting == {f"{name}-{site}" for name in ("shop", "portal") for site in SITES}
-    restart.run(FIRST, runner, Event())
+    build = FakeBuild(resized("shop"), resized("portal"), resized("one", sites=("east",)), resized("x", row="replace"))
+    assert build.restarts.waiting == {f"{name}-{site}" for name in ("shop", "portal") for site in SITES}
+    build.roll()
 
-    assert runner.released == [[f"portal-{site}", f"shop-{site}"] for site in SITES]
+    assert build.released == [[f"portal-{site}", f"shop-{site}"] for site in SITES]
 
 
 def test_service_stops_rolling_if_a_server_does_not_recover() -> None:
@@ -92,11 +92,11 @@ def test_service_stops_rolling_if_a_server_does_not_recover() -> None:
             raise OutsideFailed(Text("db-east is not back", "db-east 未恢复"))
         return servers[0] if servers else ""
 
-    restart, runner = rolling(resized("db", "db"), resized("quorum", "quorum"), turn=select_or_fail)
-    ended = restart.run(FIRST, runner, Event())
+    build = FakeBuild(resized("db", "db"), resized("quorum", "quorum"))
+    ended = build.roll(select_or_fail)
 
-    assert restart.waiting == {"db-west", "db-far"}
-    assert runner.released == [["db-east"], *([f"quorum-{site}"] for site in SITES)]
+    assert build.restarts.waiting == {"db-west", "db-far"}
+    assert build.released == [["db-east"], *([f"quorum-{site}"] for site in SITES)]
     (error,) = (end.error for end in ended if end.error)
     assert "db-east is not back" in error.what.en
     assert "db-west, db-far" in error.what.en
@@ -113,9 +113,9 @@ def test_service_fails_if_its_last_server_does_not_recover() -> None:
             raise OutsideFailed(Text("db-far is not back", "db-far 未恢复"))
         return servers[0]
 
-    restart, runner = rolling(resized("db", "db"), turn=select_or_fail)
+    build = FakeBuild(resized("db", "db"))
 
-    assert [end.verdict for end in restart.run(FIRST, runner, Event())] == [
+    assert [end.verdict for end in build.roll(select_or_fail)] == [
         JobVerdict.DONE,
         JobVerdict.DONE,
         JobVerdict.FAILED,
@@ -124,26 +124,26 @@ def test_service_fails_if_its_last_server_does_not_recover() -> None:
 
 def test_failed_resize_stops_the_rolling_restart() -> None:
     """The remaining servers are left unchanged."""
-    restart, runner = rolling(resized("db", "db"))
-    runner.broken = "c.east.data"
-    ended = restart.run(FIRST, runner, Event())
+    build = FakeBuild(resized("db", "db"))
+    build.broken = "c.east.data"
+    ended = build.roll()
 
-    assert runner.released == [["db-east"]]
-    assert restart.waiting == {"db-west", "db-far"}
+    assert build.released == [["db-east"]]
+    assert build.restarts.waiting == {"db-west", "db-far"}
     assert ended[0].verdict is JobVerdict.FAILED
 
 
 def test_servers_are_not_restarted_after_a_failed_stack_or_ctrl_c() -> None:
     """A failed stack keeps its own servers waiting, and Ctrl-C keeps all."""
-    restart, runner = rolling(resized("db", "db"))
-    restart.run([JobResult(STACKS[0], JobVerdict.FAILED), *FIRST[1:]], runner, Event())
-    assert restart.waiting == {"db-east"}
+    build = FakeBuild(resized("db", "db"))
+    build.results[0] = JobResult(STACKS[0], JobVerdict.FAILED)
+    build.roll()
+    assert build.restarts.waiting == {"db-east"}
 
-    stop = Event()
-    stop.set()
-    restart, runner = rolling(resized("db", "db"), resized("shop"))
-    restart.run(FIRST, runner, stop)
-    assert runner.released == []
+    build = FakeBuild(resized("db", "db"), resized("shop"))
+    build.stop.set()
+    build.roll()
+    assert build.released == []
 
 
 def test_results_of_a_repeated_stack_are_merged() -> None:
