@@ -52,7 +52,7 @@ def report_stalls(hosts: HostReadings, component: str) -> Iterator[HealthFinding
 
 
 def report_silent_watches(hosts: HostReadings, watch: str) -> Iterator[HealthFinding]:
-    """A watch that has never run is only a warning, so that a cloud of an earlier release stays operable."""
+    """A watch that has not reported yet is only a warning, because S75 fails if its unit does not run."""
     unit = WATCH_UNITS[watch]
     for host, watches in select_watches(hosts).items():
         if watch not in watches.silent_seconds:

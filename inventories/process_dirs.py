@@ -38,8 +38,6 @@ def process_dir_of(parent: Path, owner: int) -> Path:
 
 def clear_orphans(parent: Path) -> None:
     """Remove the temporary directories of exited processes, comparing start times to detect reused process ids."""
-    for key in parent.glob("*.key"):  # earlier versions left keys here permanently
-        key.unlink(missing_ok=True)
     for folder in parent.glob(f"{PREFIX}*"):
         owner, _, started = folder.name.removeprefix(PREFIX).partition("-")
         if not owner.isdigit() or read_process_start_time(int(owner)) != started:

@@ -253,8 +253,7 @@ def _check_free_space(view: EtcdView) -> Iterator[HealthFinding]:
 def _check_access_filters(view: EtcdView) -> Iterator[HealthFinding]:
     """Report the members whose access filter has stopped. S13 reports members that do not respond.
 
-    A member without a filter is only named in the summary, because a cloud that an earlier release deployed must keep
-    passing `status` and its scheduled drills.
+    A member that has never run a filter, as during its first deployment, is only named in the summary.
     """
     for host, reading in view.hosts.items():
         if host not in view.responding:

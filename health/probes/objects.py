@@ -29,7 +29,7 @@ class ObjectServerReading:
     """The status that one object store server reports.
 
     `in_sync` means all its objects are replicated. `alone` means its site acknowledges writes without replication.
-    `takeover` means it does so automatically because the DR site was promoted; older versions do not report this.
+    `takeover` means it does so automatically because the DR site was promoted.
     `history_percent` is the largest share of its limit that the history of a bucket or folder uses.
     """
 
@@ -45,8 +45,8 @@ class ObjectServerReading:
 def list_object_stores(fleet: Fleet, keys: ProbeCredentials | None = None) -> dict[str, tuple[Host, ...]]:
     """Return the servers of each object store, by service name.
 
-    If `keys` is given, stores without an operator account in `keys` are skipped. These are older stores that hold only
-    backups.
+    If `keys` is given, stores without an operator account in `keys` are skipped. The first deployment of a store
+    creates that account.
     """
     hosts = fleet.running(Component.OBJECT_STORE)
     names = (
@@ -64,7 +64,7 @@ def read_object_server(web: ProbeClient, server: Host) -> ObjectServerReading:
             code="object-service-down",
             is_refused=True,
         )
-    payload = {"takeover": False, "history_percent": 0, **response.parse_json()}
+    payload = response.parse_json()
     reading = ObjectServerReading(*(payload[field.name] for field in fields(ObjectServerReading)))
     if reading.free_bytes and not reading.unreachable:
         _send_s3_request(web, server, "HEAD", "", {200})

@@ -32,7 +32,7 @@ class DivergedSpace(NamedTuple):
 
 @dataclass(frozen=True)
 class WatchReading:
-    """What the watches of one host last published. It is empty for a host of an earlier release.
+    """What the watches of one host last published.
 
     `silent_seconds` is the time since each watch reported, by component or TENANT_WATCH. `stalls` is by component.
     `diverged` has the number of transactions in each saved copy that nobody has reviewed, by path.

@@ -13,7 +13,7 @@ from health.probes.exporter import HostReading, read_host
 from health.probes.watches import DivergedSpace
 from health.readings import Readings
 from health.service_checks import HealthRule
-from health.stalls import WATCH_UNITS, select_watches
+from health.stalls import select_watches
 from inventories.fleet import Fleet, Host
 from inventories.units import CHRONY_UNIT, list_units
 
@@ -89,8 +89,6 @@ def _list_stopped_units(host: Host, reading: HostReading | Unknown) -> tuple[str
         return ()
     if isinstance(running, Unknown):
         return running
-    if not reading.watches.silent_seconds:  # A host of an earlier release has no watches, which is a warning.
-        running |= {f"{unit}.service" for unit in WATCH_UNITS.values()}
     return tuple(unit for unit in list_units(host) if unit not in running and unit != CHRONY_UNIT)
 
 

@@ -133,6 +133,14 @@ FAILURE_HINTS = (
         ),
     ),
     FailureHint(
+        "before-1.1",
+        r"govcloud older than 1\.1",
+        Text(
+            "deploy the cloud with govcloud 1.1 first, then with this version: see docs/how-to/upgrade.md",
+            "请先用 govcloud 1.1 部署该云，再用本版本部署：参见 docs/how-to/upgrade.md",
+        ),
+    ),
+    FailureHint(
         "patroni-3",
         r"[Pp]atroni (?:version )?3|Patroni >= ?4",
         Text(

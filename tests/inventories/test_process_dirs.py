@@ -52,7 +52,6 @@ def test_clear_orphans_removes_only_directories_of_dead_processes(tmp_path: Path
         theirs = process_dir_of(tmp_path, other.pid)
         other.kill()
     recycled.mkdir()
-    (tmp_path / "east.data.key").write_text("of an earlier version")
     (tmp_path / "run-1").mkdir()
 
     clear_orphans(tmp_path)

@@ -316,6 +316,7 @@ MysqlTenantOveruse:
   govcloud_mysql_overuse_timestamp_seconds: [0, 1]
 MysqlTransactionsSaved:
   govcloud_mysql_saved_transactions: [0, 3]
+  govcloud_diverged_transactions{path="a.sql"}: [_, 3]
   govcloud_diverged_transactions{path="timeline-2",instance="postgresql"}: 100
 CacheNoPrimary:
   govcloud_redis_serving: [1, 0]

@@ -167,8 +167,6 @@ class Installer:
         for need in (Need(**entry) for entry in self.record.get("folders", [])):
             run_tool("systemctl", "stop", folders.folder_unit_name(need), check=False)
             folders.unseal_mount_point(self._paths.locate(need.path))
-            # Earlier releases kept the folder's keys in this file.
-            (self._paths.configuration / f"folder-{need.key}.env").unlink(missing_ok=True)
         self.record.save(
             {
                 "timers": [job_timer_name(job) for job in self.settings.program.jobs],

@@ -35,7 +35,8 @@ COMMAND_TIMEOUT_S = 600
 INSTALL_SECONDS = 900
 # Handlers are recorded here until they have run, so the next run completes them if this one is killed.
 PENDING = Path("/var/lib/govcloud/pending.json")
-REPEATED = PENDING.with_name("repeated.json")
+PROGRAM_SINCE_1_1 = "log_upkeep.py"
+"""Every host package since 1.1 has this program, and no earlier one. A package's own version is only a digest."""
 UNITS = Path("/etc/systemd/system")
 RELOAD = ["systemctl", "daemon-reload"]
 
@@ -81,13 +82,11 @@ def ensure_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
     `once` leaves an existing file alone. `check` is a command that validates the new file, whose path replaces %s. The
     optional handlers `run` (a command) and `restart` (a unit) are triggered when the file is created or changed.
     """
-    pending, unconfirmed = read_pending(), list_unconfirmed_files(files, dry=dry)
+    pending = read_pending()
     if not dry:
         pending = run_handlers(pending, "run")
     changed = []
-    for file in files:
-        if not (is_outdated := needs_update(file)) and file["path"] not in unconfirmed:
-            continue
+    for file in filter(needs_update, files):
         changed.append(file["path"])
         if dry:
             continue
@@ -98,12 +97,9 @@ def ensure_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
         if added := [act for act in todo if act not in pending]:
             pending += added
             save_pending(pending)
-        if is_outdated:
-            write_file(file)
+        write_file(file)
     if not dry:
         run_handlers(run_handlers(pending, "run"), "restart")
-        if unconfirmed:
-            replace_file(REPEATED, json.dumps(read_json(REPEATED, []) + unconfirmed))
     return changed
 
 
@@ -236,20 +232,6 @@ def save_pending(pending: list[Any]) -> None:
     replace_file(PENDING, json.dumps(pending))
 
 
-def list_unconfirmed_files(files: list[dict[str, Any]], *, dry: bool) -> list[str]:
-    """Return the files whose handlers must run again, because an older release left a damaged record of them.
-
-    That record may have belonged to any task, so REPEATED lists the files whose handlers have run since.
-    """
-    is_damaged = PENDING.exists() and read_json(PENDING, None) is None
-    if is_damaged and not dry:
-        replace_file(REPEATED, "[]")
-        save_pending([])
-    if (repeated := [] if is_damaged else read_json(REPEATED, None)) is None:
-        return []
-    return [file["path"] for file in files if handlers_for(file) and file["path"] not in repeated]
-
-
 def run_checked(argv: list[str], path: Path | None = None) -> None:
     process = run_command(argv)
     if process.returncode:
@@ -262,6 +244,12 @@ def run_command(argv: list[str]) -> subprocess.CompletedProcess[str]:
     if argv[0] in {INSTALL[0], FINISH_INTERRUPTED[0]}:
         environ, seconds = environ | INSTALL_ENVIRONMENT, INSTALL_SECONDS
     return subprocess.run(argv, capture_output=True, text=True, timeout=seconds, check=False, env=environ)
+
+
+def require_upgradable() -> None:
+    """Exit if govcloud's programs on this host are older than 1.1, whose deployment converts what they have left."""
+    if PROGRAM_FOLDER.exists() and not (PROGRAM_FOLDER / PROGRAM_SINCE_1_1).exists():
+        sys.exit("this host was last deployed by a govcloud older than 1.1")
 
 
 def require_release(declared: str) -> None:
@@ -294,8 +282,6 @@ def describe_files(files: list[dict[str, Any]]) -> tuple[list[dict[str, str]], l
         if not path.is_file() or current_permissions(path) != wanted:
             actions.append("set {} to {}:{} {:04o}".format(path, *wanted))
         handlers += handlers_for(file)
-    unconfirmed = list_unconfirmed_files(files, dry=True)
-    handlers += (act for file in files if file["path"] in unconfirmed for act in handlers_for(file))
     actions += (f"{kind} {shlex.join(what) if kind == 'run' else what}" for kind, what in handlers)
     return diff, list(dict.fromkeys(actions))
 
@@ -306,6 +292,7 @@ def apply_state(request: dict[str, Any]) -> dict[str, Any]:
     With `dry`, change nothing, and add to the `planned` files of the earlier tasks.
     """
     files, dry = request["files"], request["dry"]
+    require_upgradable()
     require_release(request["release"])
     require_machine(request["machine"])
     for file in files:

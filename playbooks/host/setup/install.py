@@ -26,7 +26,6 @@ def install_host_package(files: Mapping[str, str], *, dry: bool, root: Path = Pa
         root / path.relative_to("/") for path in (VERSIONS_FOLDER, PROGRAM_FOLDER, COMMAND_FOLDER)
     )
     folder, current = versions / files[VERSION_FILE].strip(), versions / "current"
-    # The last link hides the loose files of releases without a package, which their commands still use until then.
     links = {current: folder} | {commands / name: current / name for name in files if name.startswith(COMMAND_PREFIX)}
     links[programs] = current
     if dry:
@@ -41,7 +40,7 @@ def install_host_package(files: Mapping[str, str], *, dry: bool, root: Path = Pa
         elif str(current) in changes:
             _date_programs(files, folder, current)
         for link in (link for link in links if str(link) in changes):
-            _replace_with_link(link, links[link], versions / "loose-files")
+            _replace_with_link(link, links[link])
     return changes
 
 
@@ -83,15 +82,10 @@ def _date_programs(files: Mapping[str, str], folder: Path, current: Path) -> Non
             (folder / name).touch()
 
 
-def _replace_with_link(link: Path, target: Path, spare: Path) -> None:
-    """Replace a file, a link or a folder with a link. A folder is kept as `spare`."""
-    is_folder = link.is_dir() and not link.is_symlink()
-    draft = spare if is_folder else link.with_name(f".{link.name}.new")
+def _replace_with_link(link: Path, target: Path) -> None:
+    draft = link.with_name(f".{link.name}.new")
     draft.parent.mkdir(parents=True, exist_ok=True)
     draft.unlink(missing_ok=True)
     draft.symlink_to(target)
-    if is_folder:
-        exchange_paths(draft, link)
-    else:
-        draft.replace(link)
+    draft.replace(link)
     flush_path(link.parent)

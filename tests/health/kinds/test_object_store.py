@@ -54,7 +54,7 @@ def test_object_store_fault_tolerance_counts_writable_servers(
 
 
 def test_object_store_without_an_operator_key_is_not_probed() -> None:
-    """An object store deployed by an older version holds only backups until the next deploy creates its keys."""
+    """Its first deployment has not created its keys yet."""
     fleet = Fleet.from_variables(derive_inventory(clouds.hosts()).variables)
 
     assert not list_object_stores(fleet, ProbeCredentials(""))

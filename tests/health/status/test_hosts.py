@@ -24,7 +24,7 @@ def export_states(states):
     """Return the lines that the exporter writes for these units, with the filter that the role gives it."""
     options = Path(playbooks.__path__[0], "roles/base/templates/exporter.j2").read_text()
     included = re.compile(re.findall(r"unit-include=(\S+)", options)[0])
-    return [f"{COLLECTOR} 1", "govcloud_tenant_watch_timestamp_seconds 0"] + [
+    return [f"{COLLECTOR} 1"] + [
         f'node_systemd_unit_state{{name="{unit}",state="{label}"}} {int(state == label)}'
         for unit, state in states.items()
         for label in ("active", "activating", "deactivating", "inactive", "failed")
@@ -40,14 +40,6 @@ def test_every_required_unit_is_reported_unless_it_runs(state):
         expected = [] if state in {"active", "reloading"} else [("S75", "fail", host.name)]
         for unit in running.keys() - {CHRONY_UNIT}:
             assert check_host(host.name, *export_states(running | {unit: state})) == expected, unit
-
-
-def test_host_of_an_earlier_release_needs_no_watches():
-    """Their absence is a warning of other rules."""
-    host = next(host for host in everyone().hosts if host.name == STANDBY)
-    lines = export_states(dict.fromkeys(list_units(host), "active"))
-
-    assert check_host(STANDBY, *(line for line in lines if "watch" not in line)) == []
 
 
 def test_units_are_unknown_if_systemd_does_not_answer():

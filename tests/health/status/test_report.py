@@ -225,8 +225,7 @@ def test_every_rule_has_a_unique_id_and_a_failing_case() -> None:
     assert covered == set(ids) - {rule.id for rule in monitoring.RULES}  # Quanzhou has none: see test_monitoring.py
 
 
-def test_etcd_member_of_an_earlier_release_is_named_but_fails_no_rule() -> None:
-    """A failed rule would refuse the scheduled drills of a cloud that has not been deployed again."""
+def test_etcd_member_that_never_ran_a_filter_is_named_but_fails_no_rule() -> None:
     member = "quorum-anxi-1"
     readings = swapped(read_host, {member: host_reading(member, etcd_filter_up=None)})
 

@@ -1,4 +1,4 @@
-"""Upgrades a cloud that version 1.0 deployed and recovered from a disaster, as docs/how-to/upgrade.md describes."""
+"""Upgrades a cloud that version 1.1 deployed and recovered from a disaster, as docs/how-to/upgrade.md describes."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from tests.soak.mysql_city import MysqlCity
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(5400)]
 
-VERSION_1_0 = f"{REPOSITORY}@fea55a82"
+VERSION_1_1 = f"{REPOSITORY}@c3c893e0"
 ACTIVE_SITES = ("north", "south")
 UNREPLICATED_ID = 987654321
 RESTORED = {1, 2, 3}
@@ -121,7 +121,7 @@ def upgrade_under_writes(city: ApplicationCity, database: DatabaseClient, folder
 
 
 def try_probe(city: ApplicationCity, name: str, secret: str, credentials: Path) -> None:
-    """The new govcloud probes an instance that 1.0 deployed."""
+    """The new govcloud probes an instance that 1.1 deployed."""
     application, file = city.read_application(name), city.scratch / secret
     file.write_text(json.loads((credentials / "values.json").read_text())[secret])
     url = f"https://{application.instances[0].address}:{application.port}"
@@ -129,12 +129,8 @@ def try_probe(city: ApplicationCity, name: str, secret: str, credentials: Path) 
 
 
 def check_readiness(lab: DeployedCity, dr_machine: Govcloud, folder: Path) -> None:
-    """The DR machine joins again, after it joined with 1.0. Both machines could then recover the cloud."""
-    document = dr_machine.run("join", "--output", folder, "--json", expect=None).document
-    if not document["ok"]:  # 1.0 did not record which files it fetched, so a changed one looks edited.
-        assert document["error"]["code"] == "join-file-conflict", document
-        document = dr_machine.run("join", "--output", folder.with_name("empty"), "--json").document
-    (joined,) = document["clouds"]
+    """The DR machine joins again, after it joined with 1.1. Both machines could then recover the cloud."""
+    (joined,) = dr_machine.run("join", "--output", folder, "--json").document["clouds"]
     machines = ((lab.govcloud, lab.path), (dr_machine, Path(joined["topology"])))
     for machine, topology in machines:
         machine.run("timers", topology, "--output", topology.with_name("timers"))
@@ -170,14 +166,14 @@ def check_saved_commits(city: ApplicationCity, engine: str) -> None:
 
 @pytest.mark.parametrize("engine", CLOUDS)
 def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> None:
-    """No write is lost, and the backups, file history, saved commits and reports of 1.0 still work."""
+    """No write is lost, and the backups, file history, saved commits and reports of 1.1 still work."""
     monkeypatch.chdir(tmp_path)
     source, add_application = CLOUDS[engine]
     lab = DeployedCity(tmp_path / "city", source)
     (store := tmp_path / "store").mkdir()
     lab.govcloud.environ["GOVCLOUD_STORE"] = store.as_uri()
-    new_environ, version_1_0 = dict(lab.govcloud.environ), install_govcloud(VERSION_1_0, tmp_path / "tool")
-    lab.govcloud.environ |= version_1_0
+    new_environ, version_1_1 = dict(lab.govcloud.environ), install_govcloud(VERSION_1_1, tmp_path / "tool")
+    lab.govcloud.environ |= version_1_1
     dr_machine = partial(
         Govcloud,
         tmp_path / "dr-home",
@@ -186,11 +182,11 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         GOVCLOUD_STORE=store.as_uri(),
         GOVCLOUD_PASSPHRASE_FILE=str(lab.home / "passphrase"),
     )
-    assert "--readiness" not in lab.govcloud.run("status", "--help").out
+    assert "viewer" not in lab.govcloud.run("secrets", "--help").out
     with deployed(lab, add_application):
         old, new = (ApplicationCity(lab.path, one, tmp_path) for one in (lab.govcloud.environ, new_environ))
         folder = FolderClient(old, *FOLDERS[engine])
-        dr_machine(**version_1_0).run("join", "--output", tmp_path / "dr")
+        dr_machine(**version_1_1).run("join", "--output", tmp_path / "dr")
         old.run("app credentials", folder.application, "--output", tmp_path / "credentials")
         database = DatabaseClient(engine, tmp_path / "credentials")
         reports = lose_city_and_fail_back(old, engine)

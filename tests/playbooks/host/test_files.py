@@ -35,7 +35,6 @@ def cut_power(volume: Path) -> None:
 @pytest.fixture
 def state(small_volume: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(desired_state, "PENDING", small_volume / "pending.json")
-    monkeypatch.setattr(desired_state, "REPEATED", small_volume / "repeated.json")
     monkeypatch.setattr(unit_inputs, "WRITES", small_volume / "writes.json")
     return small_volume
 
@@ -87,23 +86,6 @@ def test_deployed_file_and_its_pending_handler_survive_a_power_cut(state: Path, 
 
     assert desired_state.ensure_files([file], dry=False) == []
     assert not (tmp_path / "due").exists()
-
-
-@pytest.mark.parametrize("damage", [b"", bytes(40), b'[["run", ["\xff'], ids=["empty", "zeros", "cut"])
-def test_damaged_pending_record_repeats_each_handler_once(state: Path, damage: bytes) -> None:
-    """The lost handlers may belong to a later task than the one that finds the damage."""
-    log = state / "log"
-    tasks = [[{"path": str(state / one), "content": "", "run": ["sh", "-c", f"echo {one} >>{log}"]}] for one in "ab"]
-    for task in tasks:
-        desired_state.ensure_files(task, dry=False)
-    log.unlink()
-    desired_state.PENDING.write_bytes(damage)
-
-    assert desired_state.describe_files(tasks[1])[1] == [f"run sh -c 'echo b >>{log}'"]
-    assert desired_state.PENDING.read_bytes() == damage
-    for task in tasks * 2:
-        desired_state.ensure_files(task, dry=False)
-    assert log.read_text() == "a\nb\n"
 
 
 def test_lock_is_refused_only_while_it_is_held(tmp_path: Path) -> None:

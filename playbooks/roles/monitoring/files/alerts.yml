@@ -348,10 +348,7 @@ groups:
           action_zh: "请该账户所属部门调整其负载。参见 docs/concepts/mysql.md#departments-on-a-shared-service"
           runbook_url: docs/reference/alerts.md#mysqltenantoveruse
       - alert: MysqlTransactionsSaved
-        # Hosts of an earlier release report only the total.
-        expr: >-
-          govcloud_diverged_transactions and on (instance) govcloud_mysql_saved_transactions
-          or on (instance) label_replace(govcloud_mysql_saved_transactions > 0, "path", "/var/lib/mysql/diverged", "", "")
+        expr: govcloud_diverged_transactions and on (instance) govcloud_mysql_saved_transactions
         labels: {rule: S47, severity: warning}
         annotations:
           summary: "Review the {{ $value }} transaction(s) in {{ $labels.path }} on {{ $labels.instance }}, which its group lacks"

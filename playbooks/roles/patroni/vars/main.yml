@@ -166,12 +166,6 @@ patroni_settings_files:
 patroni_limits_files:
   - path: /etc/systemd/system/govcloud-database-limits.service
     content: "{{ lookup('ansible.builtin.file', 'govcloud-database-limits.service', rstrip=false) }}"
-    # Earlier releases started the program from a timer, as a unit of another type.
-    run:
-      - sh
-      - -c
-      - cd /etc/systemd/system && if [ -e "$0.timer" ]; then systemctl disable --now "$0.timer" && systemctl stop "$0" && rm "$0.timer"; fi
-      - govcloud-database-limits
 patroni_tenant_files:
   - {path: /etc/systemd/system/govcloud-tenant-watch.service, content: "{{ lookup('govcloud_template', 'tenant-watch.service.j2') }}"}
 patroni_pooler_unit: |

@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from playbooks.controller.failure_hints import suggest_fix
+from playbooks.controller.host_package import build_host_package
 from playbooks.host.setup import desired_state, unit_inputs
 from playbooks.host.setup.desired_state import (
     ensure_directories,
@@ -19,6 +21,7 @@ from playbooks.host.setup.desired_state import (
     remove_extra_files,
     retire_units,
 )
+from playbooks.host.setup.install import install_host_package
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a host")
 
@@ -26,7 +29,6 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, as on a h
 @pytest.fixture(autouse=True)
 def pending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(desired_state, "PENDING", tmp_path / "state" / "pending.json")
-    monkeypatch.setattr(desired_state, "REPEATED", tmp_path / "state" / "repeated.json")
     monkeypatch.setattr(desired_state, "RUNS_WITH", tmp_path / "state" / "runs-with")
     monkeypatch.setattr(unit_inputs, "WRITES", tmp_path / "state" / "writes.json")
     monkeypatch.setattr(desired_state, "FLUSH", ("true",))  # it would wait for every other test's writes
@@ -298,6 +300,23 @@ def test_put_after_a_kill_does_what_was_pending(tmp_path: Path, pending: Path) -
     assert ensure_files([file], dry=False) == []
     assert log.read_text() == "ran\n"
     assert json.loads(pending.read_text()) == []
+
+
+@pytest.mark.parametrize("dry", [True, False])
+def test_host_from_before_1_1_is_refused_unchanged(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, dry: bool
+) -> None:
+    monkeypatch.setattr(desired_state, "PROGRAM_FOLDER", tmp_path / "usr/local/lib/govcloud")
+    install_host_package(build_host_package(), dry=False, root=tmp_path)
+    file = settings(tmp_path)
+    assert apply_state(files=[file], dry=True)["changes"] == [file["path"]]
+
+    (desired_state.PROGRAM_FOLDER / desired_state.PROGRAM_SINCE_1_1).unlink()
+    with pytest.raises(SystemExit) as refused:
+        apply_state(files=[file], dry=dry)
+
+    assert "govcloud 1.1" in suggest_fix(str(refused.value)).en
+    assert not Path(file["path"]).exists()
 
 
 def test_write_error_names_the_path_but_not_the_content() -> None:

@@ -23,16 +23,6 @@ def build_files(version):
     return {"VERSION": version, "tool.py": launcher, "govcloud-tool": launcher, "steady": "#!/bin/sh\n", **modules}
 
 
-def write_loose_files(root):
-    """Lay out version `a` as releases without a host package did."""
-    folder = root / "usr/local/lib/govcloud"
-    folder.mkdir(parents=True)
-    (folder / "loose.py").write_text("print('a a')")
-    (root / "usr/local/sbin").mkdir()
-    for program in PROGRAMS:
-        (root / program).write_text(f"import sys; sys.path.append({str(folder)!r}); import loose")
-
-
 def run_programs(root):
     return {subprocess.check_output([sys.executable, "-SB", root / name], text=True, timeout=60) for name in PROGRAMS}
 
@@ -53,13 +43,12 @@ def install_until(files, root, last_step):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("has_package", [True, False], ids=["from a package", "from loose files"])
-def test_killed_installation_leaves_whole_versions_and_is_resumed(tmp_path, has_package):
+def test_killed_installation_leaves_whole_versions_and_is_resumed(tmp_path):
     """It is killed at each of its file operations in turn."""
     seen = set()
     for step in count():
         root = tmp_path / str(step)
-        install_host_package(build_files("a"), dry=False, root=root) if has_package else write_loose_files(root)
+        install_host_package(build_files("a"), dry=False, root=root)
         is_finished = install_until(build_files("b"), root, step)
         seen |= run_programs(root)
         install_host_package(build_files("b"), dry=False, root=root)
