@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -115,13 +116,15 @@ def test_deploy_without_clouds_yaml_entries_exits_3(
 
 
 def test_global_options_work_before_and_after_the_command(workdir: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """--json and --lang have the same effect in both positions."""
-    path = str(write_city(workdir, {"health": 1}))
-    shown = []
-    for line in (["--json", "--lang", "zh", "validate", path], ["validate", path, "--json", "--lang", "zh"]):
-        run_cli(cli.app, line)
-        shown.append(json.loads(capsys.readouterr().out))
-    assert shown[0] == shown[1]
+    def read_error(*line: str) -> str:
+        assert run_cli(cli.app, list(line)) == 3
+        return json.dumps(json.loads(capsys.readouterr().out), ensure_ascii=False)
+
+    command = ("plan", str(workdir / "none.yaml"))
+    for lang in ("en", "zh"):
+        before, after = read_error("--json", "--lang", lang, *command), read_error(*command, "--json", "--lang", lang)
+        assert before == after
+        assert bool(re.search(r"[\u4e00-\u9fff]", before)) == (lang == "zh")
 
 
 def test_lang_option_overrides_the_locale() -> None:

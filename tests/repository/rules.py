@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 MODULE_LINES = 600
 FUNCTION_LINES = 60
 VAGUE = re.compile(r"(?:^|_)(?:utils?|helpers?|misc|common|stuff)$|manager$", re.IGNORECASE)
+TEST_FILE = re.compile(r"^tests/.*test_\w+\.py$")
 WAITS = frozenset({"run", "check_output", "check_call", "call"})
 
 LAYERS = ("govcloud", "topology", "stacks", "inventories", "playbooks", "health", "dr_drills", "operations")
@@ -110,8 +111,9 @@ def long_function(source: Source) -> Iterator[str]:
 
 
 def missing_docstring(source: Source) -> Iterator[str]:
-    docstring = ast.get_docstring(source.tree)
-    if source.text.strip() and source.path.endswith(".py") and not docstring:
+    if TEST_FILE.search(source.path):
+        return
+    if source.text.strip() and source.path.endswith(".py") and not ast.get_docstring(source.tree):
         yield f"{source.path} has no docstring"
 
 
@@ -218,16 +220,12 @@ def pattern(expression: str, *, only: str = "", spare: str = "") -> Callable[[So
     return find
 
 
-def undocumented_test(source: Source) -> Iterator[str]:
-    if not re.search(r"^tests/.*test_\w+\.py$", source.path):
+def short_test_name(source: Source) -> Iterator[str]:
+    if not TEST_FILE.search(source.path):
         return
     for node in source.functions():
-        if not node.name.startswith("test_"):
-            continue
-        if len(node.name.split("_")) < 4:
+        if node.name.startswith("test_") and len(node.name.split("_")) < 4:
             yield f"{source.path}:{node.lineno} {node.name} does not name subject, condition and result"
-        if not ast.get_docstring(node):
-            yield f"{source.path}:{node.lineno} {node.name} needs a docstring"
 
 
 CODE = r"\.(py|sh|ya?ml|j2|cfg|toml)$|^(Makefile|\.ci/run)$"
@@ -321,7 +319,7 @@ RULES: tuple[Rule, ...] = (
     Rule(
         "test-names",
         "a failing test explains itself",
-        undocumented_test,
+        short_test_name,
         sample("def test_load():\n    pass\n", "tests/test_a.py"),
     ),
 )

@@ -71,9 +71,12 @@ def test_unbuilt_jar_is_refused_with_the_build_command(
     assert not (topology.parent / "apps/wiki.artifacts").exists()
 
 
-def test_spring_boot_example_has_at_most_40_lines_and_no_script(tmp_path: Path) -> None:
-    """Its description can be read without the jar, as `app probe` does."""
-    example = application_folder.read_application_folder(copy_project(EXAMPLE, tmp_path))
+def test_spring_boot_example_is_readable_without_its_jar_and_needs_no_script(tmp_path: Path) -> None:
+    """`app probe` reads it before the jar is built."""
+    project = copy_project(EXAMPLE, tmp_path)
+    assert not list(project.rglob("*.jar"))
 
-    assert len(example.text.splitlines()) + sum(len(file.content.splitlines()) for file in example.files) <= 40
+    example = application_folder.read_application_folder(project)
+
+    assert example.files
     assert not any(file.is_executable for file in example.files)

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +14,7 @@ import pytest
 import yaml
 
 from tests.topology.town import TOWN, list_shipped_topologies
-from topology.language.schema import json_schema, schema_text
+from topology.language.schema import json_schema
 
 VALIDATOR = jsonschema.Draft202012Validator(json_schema())
 
@@ -66,6 +69,9 @@ def test_schema_defaults_fit_their_own_schema() -> None:
 
 
 def test_schema_text_is_deterministic() -> None:
-    """Two runs give the same bytes, so that a stored copy can be compared."""
-    assert schema_text() == schema_text()
-    assert json.loads(schema_text()) == json_schema()
+    """The order of a set depends on the hash seed, which differs between processes."""
+    argv = [sys.executable, "-m", "govcloud", "schema"]
+    first, second = (subprocess.check_output(argv, env=os.environ | {"PYTHONHASHSEED": n}, timeout=60) for n in "12")
+
+    assert first == second
+    assert json.loads(first) == json_schema()
