@@ -9,9 +9,9 @@ from commands.assess.tables import GRADES, Titles, make_columns
 from commands.durations import add_write_outage
 from govcloud.console import Cell, Table
 from govcloud.text import Text, abbreviate_names
+from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_titles, label_component
 from topology.assess.protection_summary import summarize_protection
-from topology.failure_model.components import ComponentKind, FailureComponent
 
 if TYPE_CHECKING:
     from topology.assess.comparison import TopologyComparison

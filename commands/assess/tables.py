@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from commands.durations import format_duration
 from govcloud.console import Cell, Table
 from govcloud.text import Text, abbreviate_names
+from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_titles, label_component
 from topology.derived.protection import ProtectionState
 from topology.derived.service_kind import get_kind_spec
-from topology.failure_model.components import ComponentKind, FailureComponent
 
 if TYPE_CHECKING:
     from topology.formats.assessment_report import AssessmentReport

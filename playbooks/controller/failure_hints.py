@@ -94,6 +94,7 @@ FAILURE_HINTS = (
         FailureHint(f"application-{code}", rf"^[^[]*\[application-{code}\] ", fix)
         for code, fix in _APPLICATION_FIXES.items()
     ),
+    FailureHint("artifact", r"No repository has the artifact", _APPLICATION_FIXES["artifact"]),
     FailureHint(
         "host-key",
         r"Host key verification failed|REMOTE HOST IDENTIFICATION HAS CHANGED|host key is known for",

@@ -10,12 +10,12 @@ from dr_drills.drills.forecast import DETECT_PREDICTED_S
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from tests.docs.drills import table
 from tests.repository.sources import ROOT
+from topology.assess.components import FailureEffect
 from topology.assess.grading import GradedOutcome
 from topology.assess.outage_phases import list_plan_phases
 from topology.assess.search import FailureSearch
 from topology.assess.subjects import list_subjects
 from topology.derived.links import link_names
-from topology.failure_model.components import FailureEffect
 from topology.failure_model.failure_state import ServerSlot
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.load import load_cloud

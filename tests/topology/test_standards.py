@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from tests.topology.changes import write_quanzhou
+from topology.assess.components import FailureEffect
 from topology.assess.search import FailureSearch
 from topology.assess.subjects import list_subjects
 from topology.derived.service_kind import ServiceKindSpec
-from topology.failure_model.components import FailureEffect
 from topology.load import load_cloud
 from topology.planning.cluster_state import Tristate
 from topology.standards.criteria import has_no_data_loss, is_replicated

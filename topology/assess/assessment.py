@@ -8,6 +8,7 @@ from functools import cached_property
 
 from govcloud.text import Text
 from topology.assess.capacity import CloudCapacity, SpareCapacity
+from topology.assess.components import FailureEffect, list_failure_effects
 from topology.assess.counts import FailureCounter, GradeCounts
 from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.outage_phases import MeasuredDurations
@@ -15,7 +16,6 @@ from topology.assess.search import FailureKey, FailureSearch, SubjectResults
 from topology.assess.stalls import assess_stalled_primaries
 from topology.assess.subjects import AssessedSubject, list_subjects
 from topology.derived.protection import Protection, label_applications, list_protection
-from topology.failure_model.components import FailureEffect, list_failure_effects
 from topology.model import Cloud, SiteRole
 
 SubjectOutcome = tuple[AssessedSubject, GradedOutcome]

@@ -12,6 +12,7 @@ from govcloud.text import Text
 from topology.addressing.addresses import AddressPlan
 from topology.assess.assessment import Assessment
 from topology.assess.capacity import CloudCapacity, ResourceAmounts
+from topology.assess.components import ComponentKind, FailureComponent, list_host_names
 from topology.assess.database_outcomes import DataLoss
 from topology.assess.document import serialize_counts
 from topology.assess.evidence import DrillEvidence
@@ -21,7 +22,6 @@ from topology.assess.repeat_drills import list_drills_to_repeat
 from topology.assess.search import FailureKey
 from topology.assess.server_changes import ServerChange, list_server_changes, serialize_write_pause
 from topology.assess.subjects import APPLICATION, AssessedSubject
-from topology.failure_model.components import ComponentKind, FailureComponent
 from topology.model import Cloud, Tier
 from topology.review.context import ReviewContext
 
@@ -207,7 +207,7 @@ def _collect_grades(assessment: Assessment) -> OutcomesByPart:
         if isinstance(key, int):
             found |= dict.fromkeys(assessment.effects[key].parts, own)
         else:
-            found |= dict.fromkeys((FailureComponent(ComponentKind.HOST, name) for name in key.names), own)
+            found |= dict.fromkeys((FailureComponent(ComponentKind.HOST, name) for name in list_host_names(key)), own)
     found[ANY_OWN_SERVER] = {}
     for one in assessment.findings:
         if one.subject.kind == APPLICATION and one.subject.tier:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
+from topology.assess.components import FailureEffect
 from topology.assess.grading import Grade
 from topology.assess.search import FailureKey, FailurePair, SubjectResults
 from topology.assess.subjects import AssessedSubject
-from topology.failure_model.components import FailureEffect
 from topology.failure_model.hosts import HostGroup
 
 GradeCounts = Counter[Grade]

@@ -7,6 +7,7 @@ from typing import Any
 
 from topology.assess.assessment import Assessment, SubjectOutcome
 from topology.assess.capacity import SpareCapacity
+from topology.assess.components import list_host_names
 from topology.assess.counts import GradeCounts
 from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.grading import Grade
@@ -108,7 +109,7 @@ def serialize_components(assessment: Assessment, key: FailureKey, found: Subject
     """
     if isinstance(key, int):
         return [{"kind": str(part.kind), "name": part.name} for part in assessment.effects[key].parts]
-    names = key.names if key.service else found.subject.members if found else ()
+    names = list_host_names(key) if key.service else found.subject.members if found else ()
     return [{"kind": "host", "site": key.site, "service": key.service, "any_of": list(names), "number": key.size}]
 
 

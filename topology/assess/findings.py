@@ -10,12 +10,12 @@ from typing import NamedTuple
 from govcloud.text import Text
 from topology.assess.assessment import Assessment, SubjectOutcome
 from topology.assess.comparison import ANY_OWN_SERVER, TopologyComparison, is_own_server
+from topology.assess.components import ComponentKind, FailureComponent, list_host_names
 from topology.assess.grading import Grade
 from topology.assess.labels import abbreviate_titles, label_component, label_effect, label_hosts
 from topology.assess.reasons import explain_outcome
 from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import Path, ValidationRule
-from topology.failure_model.components import ComponentKind, FailureComponent
 from topology.language.positions import Places
 
 OBJECTIVE_VIOLATED = ValidationRule(
@@ -76,7 +76,7 @@ def list_failure_findings(
             parts, failure = assessment.effects[key].parts, label_effect(assessment.effects[key])
         else:
             parts, failure = (
-                tuple(FailureComponent(ComponentKind.HOST, name) for name in key.names),
+                tuple(FailureComponent(ComponentKind.HOST, name) for name in list_host_names(key)),
                 label_hosts(key, outcomes[0][0], assessment.titles),
             )
         findings = (

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from govcloud.text import Text, abbreviate_names
+from topology.assess.components import ComponentKind, FailureComponent, FailureEffect, list_host_names
 from topology.assess.subjects import AssessedSubject
-from topology.failure_model.components import ComponentKind, FailureComponent, FailureEffect
 from topology.failure_model.hosts import HostGroup
 
 _KINDS = {
@@ -44,7 +44,8 @@ def label_effect(effect: FailureEffect) -> Text:
 def label_hosts(hosts: HostGroup, subject: AssessedSubject, titles: Mapping[str, Text]) -> Text:
     """Return the display name of a host failure: `server NAME`, or `any server of SERVICE at SITE` for a group."""
     if hosts.service and hosts.size == 1:
-        return Text(f"server {hosts.names[0]}", f"服务器 {hosts.names[0]}")
+        (name,) = list_host_names(hosts)
+        return Text(f"server {name}", f"服务器 {name}")
     owner = abbreviate_titles((hosts.service,) if hosts.service else subject.members, titles)
     return Text(f"any server of {owner.en} at {hosts.site}", f"{hosts.site} 的任一服务器（{owner.zh}）")
 

@@ -15,14 +15,13 @@ from topology.assess.database_outcomes import (
     predict_database_outcomes,
 )
 from topology.assess.outage_phases import OutagePhase
-from topology.failure_model.connectivity import Connectivity
 from topology.failure_model.databases import (
     DatabaseModel,
     DatabaseModelState,
     list_healthy_states,
     predict_states_after_failures,
 )
-from topology.failure_model.failure_state import EtcdModel, FailureState, Placement, ServerSlot
+from topology.failure_model.failure_state import Connectivity, EtcdModel, FailureState, Placement, ServerSlot
 from topology.failure_model.services import (
     ApplicationModel,
     AppModel,

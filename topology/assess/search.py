@@ -7,13 +7,12 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import NamedTuple
 
+from topology.assess.components import ConnectivityCache, FailureEffect
 from topology.assess.database_outcomes import Survival
 from topology.assess.grading import Grade, GradedOutcome, grade_as_unprotected, grade_worst_outcome
 from topology.assess.outage_phases import MeasuredDurations
 from topology.assess.outcomes import FailureSequence, OutcomePredictor
 from topology.assess.subjects import APPLICATION, AssessedSubject
-from topology.failure_model.components import FailureEffect
-from topology.failure_model.connectivity import ConnectivityCache
 from topology.failure_model.databases import DatabaseModel
 from topology.failure_model.failure_state import FailureState, ServerSlot
 from topology.failure_model.hosts import HostGroup

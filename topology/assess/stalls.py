@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text
+from topology.assess.components import ConnectivityCache
 from topology.assess.database_outcomes import FailureOutcome, Survival
 from topology.assess.grading import GradedOutcome, grade_worst_outcome
 from topology.assess.outage_phases import ELECTION_PHASES, STALL_PHASES
 from topology.assess.reasons import explain_outcome
 from topology.assess.subjects import AssessedSubject
-from topology.failure_model.connectivity import ConnectivityCache
 from topology.failure_model.databases import DatabaseModel, list_healthy_states, predict_states_after_failures
 from topology.failure_model.failure_state import FailureState, ServerSlot
 from topology.model import Cloud

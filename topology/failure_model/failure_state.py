@@ -2,13 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import NamedTuple
-
-from topology.failure_model.connectivity import Connectivity
 
 Placement = tuple[tuple[str, int], ...]
 """The number of servers per site."""
+
+
+@dataclass(frozen=True, eq=False)
+class Connectivity:
+    """The connectivity between sites: `near` maps each site that is up to the sites it reaches, including itself.
+
+    Instances are interned per cloud, so they are compared and cached by identity.
+    """
+
+    near: Mapping[str, frozenset[str]]
+
+    def are_connected(self, one: str, other: str) -> bool:
+        """Return whether two sites are up and reach each other. A site reaches itself."""
+        return other in self.near.get(one, ())
 
 
 class ServerSlot(NamedTuple):

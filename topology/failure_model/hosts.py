@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from topology.derived.hostnames import server_name
 from topology.failure_model.failure_state import Placement, ServerSlot
 from topology.failure_model.services import FailureModel, ServerPoolModel
 from topology.model import Cloud, Service, SiteRole
@@ -23,14 +22,6 @@ class HostGroup(NamedTuple):
     first: int
     size: int
     is_self_managed: bool = False
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        """The host names of the servers. Valid only if `service` is set."""
-        numbers = range(self.first, self.first + self.size)
-        if self.is_self_managed:  # its servers have the same names at every site
-            return tuple(f"{server_name(self.service, number)} ({self.site})" for number in numbers)
-        return tuple(server_name(f"{self.service}-{self.site}", number) for number in numbers)
 
 
 def get_placement(cloud: Cloud, service: Service, *roles: SiteRole) -> Placement:

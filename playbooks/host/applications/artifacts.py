@@ -8,12 +8,12 @@ import shutil
 from pathlib import Path, PurePosixPath
 
 from playbooks.host.applications.archives import ArchiveRefused, unpack_archive
-from playbooks.host.applications.download import download_artifact
 from playbooks.host.applications.files import InstallRecord
 from playbooks.host.applications.packages import change_owner
 from playbooks.host.applications.processes import run_tool
 from playbooks.host.applications.reporting import InstallFailed, report_progress
 from playbooks.host.applications.settings import CA_FILE, Artifact, HostPaths, Settings, compute_digest
+from playbooks.host.download import DownloadFailed, download_artifact
 
 EXECUTABLE_MARKS = (b"#!", b"\x7fELF")
 
@@ -54,7 +54,11 @@ class ArtifactInstaller:
             shutil.rmtree(work, ignore_errors=True)
             work.mkdir(parents=True)
             result = work / "download"
-            download_artifact(artifact, self._settings.document["repositories"], result, self._paths.locate(CA_FILE))
+            repositories, ca_file = self._settings.document["repositories"], self._paths.locate(CA_FILE)
+            try:
+                download_artifact(artifact.sha256, artifact.to, repositories, result, ca_file, report_progress)
+            except DownloadFailed as error:
+                raise InstallFailed("artifact", str(error)) from None
             if artifact.unpack:
                 try:
                     result = unpack_archive(result, work / "unpacked")

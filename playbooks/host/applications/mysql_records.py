@@ -10,6 +10,7 @@ from typing import Any
 
 import pymysql
 
+from playbooks.host.applications.mysql_scripts import run_statements
 from playbooks.host.applications.records import (
     TIMEOUT_S,
     DatabaseUnavailable,
@@ -19,7 +20,6 @@ from playbooks.host.applications.records import (
     limit_wait,
 )
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, Need
-from playbooks.host.mysql.scripts import run_statements
 
 NO_SUCH_TABLE = 1146
 # The epoch is the group's name. A failover loses no write. A restart of the group may, and always changes the name.

@@ -10,9 +10,7 @@ from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
 
-from playbooks.host.applications.download import download_artifact
-from playbooks.host.applications.reporting import InstallFailed
-from playbooks.host.applications.settings import Artifact
+from playbooks.host.download import DownloadFailed, download_artifact
 from playbooks.host.files import flush_path, set_marker
 from playbooks.host.mysql.records import LAST_VIEW
 from playbooks.host.mysql.server import build_command, run_program
@@ -48,10 +46,8 @@ def install_program(settings: Settings) -> bool:
         for checksum in settings.packages:
             download = Path(folder, checksum)
             try:
-                download_artifact(
-                    Artifact(checksum, "MySQL", unpack=True), settings.repositories, download, TLS / "ca.crt"
-                )
-            except InstallFailed as error:
+                download_artifact(checksum, "MySQL", settings.repositories, download, TLS / "ca.crt", lambda _: None)
+            except DownloadFailed as error:
                 raise ToolFailed("install", str(error)) from error
             unpack_package(download, target)
     # Debian 13 has renamed a library that the vendor's build needs. On 64-bit processors, nothing else has changed.

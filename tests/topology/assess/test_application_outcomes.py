@@ -9,6 +9,7 @@ import pytest
 
 from tests.topology import protection_town as town
 from topology.assess.assessment import assess_cloud
+from topology.assess.components import FailureEffect
 from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.outage_phases import MeasuredDuration
@@ -16,7 +17,6 @@ from topology.assess.reasons import explain_outcome
 from topology.assess.search import FailureSearch
 from topology.assess.subjects import list_subjects
 from topology.derived.service_kind import get_kind_spec
-from topology.failure_model.components import FailureEffect
 from topology.formats.assessment_report import AssessmentReport
 from topology.model import Cloud
 

@@ -6,9 +6,8 @@ import pytest
 
 from tests.lab.mysql_city import TOPOLOGY
 from topology.assess.database_outcomes import DataLoss, Survival, predict_database_outcomes
-from topology.failure_model.connectivity import Connectivity
 from topology.failure_model.databases import list_healthy_states, predict_states_after_failures
-from topology.failure_model.failure_state import FailureState
+from topology.failure_model.failure_state import Connectivity, FailureState
 from topology.kinds.mysql import KIND, name_account
 from topology.load import load_cloud
 

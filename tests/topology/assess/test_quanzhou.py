@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from topology.assess.assessment import Assessment, assess_cloud
+from topology.assess.components import ComponentKind, FailureComponent, FailureEffect, list_failure_effects
 from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.outage_phases import MeasuredDuration
@@ -15,7 +16,6 @@ from topology.assess.reasons import explain_outcome
 from topology.assess.search import FailureSearch
 from topology.assess.subjects import list_subjects
 from topology.assess.summary import summarize_assessment
-from topology.failure_model.components import ComponentKind, FailureComponent, FailureEffect, list_failure_effects
 from topology.failure_model.failure_state import ServerSlot
 from topology.formats.assessment_report import AssessmentReport
 from topology.load import load_cloud

@@ -8,13 +8,13 @@ import pytest
 
 from tests.topology import protection_town as town
 from tests.topology.assess.test_application_outcomes import predict
+from topology.assess.components import FailureEffect
 from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.outage_phases import MeasuredDuration
 from topology.assess.reasons import explain_outcome
 from topology.assess.search import FailureSearch
 from topology.assess.subjects import list_subjects
 from topology.derived.links import link_names
-from topology.failure_model.components import FailureEffect
 from topology.model import Cloud
 from topology.planning.city_rules import AWAIT_LEASE
 from topology.planning.cluster_state import Tristate

@@ -9,9 +9,8 @@ import pytest
 from tests.topology.model.test_defaults import write_city
 from topology.assess.database_outcomes import DataLoss, Survival, predict_database_outcomes
 from topology.assess.server_changes import predict_write_pause
-from topology.failure_model.connectivity import Connectivity
 from topology.failure_model.databases import list_healthy_states, predict_states_after_failures
-from topology.failure_model.failure_state import FailureState, ServerSlot
+from topology.failure_model.failure_state import Connectivity, FailureState, ServerSlot
 from topology.kinds.postgresql import build_database_model
 from topology.load import load_cloud
 

@@ -1,4 +1,4 @@
-"""Downloads a file from the cloud's package repositories. Hosts without an application use it too."""
+"""Downloads a file from the cloud's package repositories."""
 
 from __future__ import annotations
 
@@ -7,29 +7,32 @@ import http.client
 import ssl
 import urllib.error
 import urllib.request
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
-
-from playbooks.host.applications.reporting import InstallFailed, report_progress
-from playbooks.host.applications.settings import Artifact
 
 DOWNLOAD_TIMEOUT_S = 15
 CHUNK_BYTES, PROGRESS_BYTES = 1 << 20, 8 << 20
 
 
-def download_artifact(artifact: Artifact, repositories: Sequence[str], target: Path, ca_file: Path) -> None:
-    """Download an artifact from the first repository that has it with the right SHA-256. Raises InstallFailed."""
+class DownloadFailed(Exception):
+    """No repository has the file with the right checksum."""
+
+
+def download_artifact(
+    sha256: str, name: str, repositories: Sequence[str], target: Path, ca_file: Path, report: Callable[[str], None]
+) -> None:
+    """Download a file from the first repository that has it with the right SHA-256. Raises DownloadFailed."""
     context = ssl.create_default_context(cafile=ca_file)
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
     failures = []
     for repository in repositories:
         digest, size = hashlib.sha256(), 0
         try:
-            url = f"{repository}/artifacts/{artifact.sha256}"
+            url = f"{repository}/artifacts/{sha256}"
             with opener.open(url, timeout=DOWNLOAD_TIMEOUT_S) as response, target.open("wb") as stream:
                 while chunk := response.read(CHUNK_BYTES):
                     if size % PROGRESS_BYTES == 0:
-                        report_progress(f"downloading {artifact.to} from {repository}: {size >> 20} MiB")
+                        report(f"downloading {name} from {repository}: {size >> 20} MiB")
                     size += stream.write(chunk)
                     digest.update(chunk)
         except (OSError, http.client.HTTPException) as error:
@@ -37,9 +40,9 @@ def download_artifact(artifact: Artifact, repositories: Sequence[str], target: P
             if isinstance(error, urllib.error.HTTPError):
                 error.close()
             continue
-        if digest.hexdigest() == artifact.sha256:
+        if digest.hexdigest() == sha256:
             return
         failures.append(f"{repository}: its file has the checksum {digest.hexdigest()}")
     target.unlink(missing_ok=True)
-    message = f"No repository has the artifact for {artifact.to} with the checksum {artifact.sha256}."
-    raise InstallFailed("artifact", f"{message} {'; '.join(failures)}")
+    message = f"No repository has the artifact for {name} with the checksum {sha256}."
+    raise DownloadFailed(f"{message} {'; '.join(failures)}")

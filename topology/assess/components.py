@@ -1,12 +1,16 @@
-"""The components that can fail: sites, cities, power feeds, WAN links, and ducts and carriers shared by links."""
+"""The components that can fail, such as sites, power feeds, links and hosts, and what their failures disconnect."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
+from topology.derived.distances import round_trips_over
+from topology.derived.hostnames import server_name
 from topology.derived.links import link_names
+from topology.failure_model.failure_state import Connectivity
+from topology.failure_model.hosts import HostGroup
 from topology.model import Cloud, Link
 
 Names = frozenset[str]
@@ -73,3 +77,37 @@ def _list_link_failures(lines: dict[str, Link]) -> Iterator[tuple[FailureCompone
             FailureComponent(ComponentKind.CARRIER, carrier),
             frozenset(n for n, line in lines.items() if line.carrier == carrier),
         )
+
+
+def list_host_names(hosts: HostGroup) -> tuple[str, ...]:
+    """Return the host names of a group whose `service` is set."""
+    numbers = range(hosts.first, hosts.first + hosts.size)
+    if hosts.is_self_managed:  # its servers have the same names at every site
+        return tuple(f"{server_name(hosts.service, number)} ({hosts.site})" for number in numbers)
+    return tuple(server_name(f"{hosts.service}-{hosts.site}", number) for number in numbers)
+
+
+class ConnectivityCache:
+    """Computes and caches which sites reach each other after failures. Equal results share one Connectivity object."""
+
+    def __init__(self, cloud: Cloud) -> None:
+        self._sites = tuple(cloud.sites)
+        self._lines = link_names(cloud)
+        self._known: dict[object, Connectivity] = {}
+
+    def compute_after(self, *effects: FailureEffect) -> Connectivity:
+        """Return the connectivity after the given failures; full connectivity if there are none."""
+        failed_sites = frozenset[str]().union(*(effect.sites for effect in effects))
+        cut = frozenset[str]().union(*(effect.lines for effect in effects))
+        if (failed_sites, cut) not in self._known:
+            near = self._compute_reachability([site for site in self._sites if site not in failed_sites], cut)
+            # Different sets of failed links that leave the same reachability share one object.
+            self._known[failed_sites, cut] = self._known.setdefault(tuple(near.items()), Connectivity(near))
+        return self._known[failed_sites, cut]
+
+    def _compute_reachability(self, up: list[str], cut: Iterable[str]) -> dict[str, frozenset[str]]:
+        lines = [line for name, line in self._lines.items() if name not in cut and {*line.between} <= {*up}]
+        routes = round_trips_over(up, lines)
+        return {
+            site: frozenset(other for other in up if other == site or frozenset({site, other}) in routes) for site in up
+        }
