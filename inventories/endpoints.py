@@ -6,7 +6,6 @@ from typing import Any
 
 from inventories.applications import ProxiedDatabase
 from inventories.hosts import HostRegistry
-from stacks.fixed_ips import fixed_addresses
 from topology.addressing.server_slots import name_address_owner
 from topology.derived.applications import DeclaredApplication
 from topology.derived.hostnames import server_name
@@ -65,7 +64,7 @@ def _list_self_managed_servers(registry: HostRegistry, application: DeclaredAppl
     zone = cloud.get_template(application.spec).zone
     owner, servers = name_address_owner(application.key), []
     for site in cloud.sites_of(application.department):
-        planned = fixed_addresses(cloud, registry.addresses, application.department, zone, site)
+        planned = registry.find_fixed_addresses(application.department, zone, site)
         numbers = range(1, cloud.count_instances(application.spec, site) + 1)
         servers += [(f"{server_name(application.name, n)}.{site}", site, planned[owner, n]) for n in numbers]
     return servers

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
 
@@ -15,9 +15,12 @@ from topology.addressing.addresses import AddressPlan
 from topology.derived.application_traffic import get_service_zone
 from topology.derived.hostnames import server_name
 from topology.derived.program_files import ProgramFile
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud, Service, SiteRole
 
 MIB_PER_GIB = 1024
+FixedAddressLookup = Callable[[str, str, str], Mapping[tuple[str, int], str]]
+"""Returns the `fixed_addresses` of a department, zone and site."""
 
 
 @dataclass(frozen=True)
@@ -52,6 +55,8 @@ class HostRegistry:
 
     `bundle` is the package directory on the Ansible controller, or None if there is none yet. `programs` has the
     files of the managed applications by application name, once they are loaded.
+
+    Every host's variables use these look-ups, so none of them may search all hosts: that would take quadratic time.
     """
 
     cloud: Cloud
@@ -64,16 +69,39 @@ class HostRegistry:
     def by_name(self) -> dict[str, PlannedHost]:
         return {host.name: host for host in self.hosts}
 
+    @cached_property
+    def platform_hosts(self) -> tuple[PlannedHost, ...]:
+        """The hosts of the declared services. They precede those of managed applications."""
+        return tuple(host for host in self.hosts if self.service(host).kind != MANAGED_APPLICATION)
+
+    @cached_property
+    def find_fixed_addresses(self) -> FixedAddressLookup:
+        return cache(partial(fixed_addresses, self.cloud, self.addresses))
+
+    @cached_property
+    def _by_service(self) -> dict[str, list[PlannedHost]]:
+        return self._group_hosts(lambda host: host.service)
+
+    @cached_property
+    def _by_kind(self) -> dict[str, list[PlannedHost]]:
+        return self._group_hosts(lambda host: self.service(host).kind)
+
+    def _group_hosts(self, key: Callable[[PlannedHost], str]) -> dict[str, list[PlannedHost]]:
+        groups: dict[str, list[PlannedHost]] = {}
+        for host in self.hosts:
+            groups.setdefault(key(host), []).append(host)
+        return groups
+
     def of_service(self, service: str, site: str | None = None) -> tuple[PlannedHost, ...]:
         """Return the hosts of a service, at one site or at all sites."""
-        return tuple(h for h in self.hosts if h.service == service and site in {None, h.site})
+        return tuple(h for h in self._by_service.get(service, ()) if site in {None, h.site})
 
     def of_site_role(self, service: str, role: SiteRole) -> tuple[PlannedHost, ...]:
         """Return the hosts of a service at the active sites or at the DR sites, according to `role`."""
         return tuple(h for h in self.of_service(service) if self.cloud.sites[h.site].role is role)
 
     def of_kind(self, kind: str) -> tuple[PlannedHost, ...]:
-        return tuple(host for host in self.hosts if self.service(host).kind == kind)
+        return tuple(self._by_kind.get(kind, ()))
 
     def service(self, host: PlannedHost) -> Service:
         return self.cloud.services[host.service]
@@ -95,7 +123,8 @@ def build_host_registry(cloud: Cloud, addresses: AddressPlan) -> HostRegistry:
     Raises InputInvalid if two hosts would get the same name (Patroni could then silently lose its synchronous
     standby), or if a service is placed at a site that its department does not use.
     """
-    hosts = tuple(host for name in cloud.services for host in _plan_service_hosts(cloud, addresses, name))
+    find_addresses = cache(partial(fixed_addresses, cloud, addresses))
+    hosts = tuple(host for name in cloud.services for host in _plan_service_hosts(cloud, find_addresses, name))
     seen: dict[str, PlannedHost] = {}
     for host in hosts:
         if host.name in seen:
@@ -104,7 +133,7 @@ def build_host_registry(cloud: Cloud, addresses: AddressPlan) -> HostRegistry:
     return HostRegistry(cloud, addresses, hosts)
 
 
-def _plan_service_hosts(cloud: Cloud, addresses: AddressPlan, name: str) -> Iterator[PlannedHost]:
+def _plan_service_hosts(cloud: Cloud, find_addresses: FixedAddressLookup, name: str) -> Iterator[PlannedHost]:
     service = cloud.services[name]
     zone = get_service_zone(cloud, name)
     for site in cloud.sites:
@@ -113,7 +142,7 @@ def _plan_service_hosts(cloud: Cloud, addresses: AddressPlan, name: str) -> Iter
             continue
         if site not in cloud.sites_of(service.department):
             raise _department_not_at_site_error(name, site, service.department)
-        planned = fixed_addresses(cloud, addresses, service.department, zone, site)
+        planned = find_addresses(service.department, zone, site)
         for number in range(1, count + 1):
             host = server_name(f"{name}-{site}", number)
             yield PlannedHost(host, site, name, number, service.department, zone, planned[name, number])

@@ -55,7 +55,7 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
         "base_machine": platform.machine,
         "base_host": host.name,
         "base_address": host.address,
-        "base_hosts": [other.peer for other in registry.hosts if _is_named_on(registry, other, host)],
+        "base_hosts": [other.peer for other in _list_named_hosts(registry, host)],
         "base_repositories": _list_package_repositories(registry, host.site),
         "base_groups": [
             {
@@ -75,14 +75,15 @@ def _base_role_variables(registry: HostRegistry, host: PlannedHost) -> dict[str,
     }
 
 
-def _is_named_on(registry: HostRegistry, other: PlannedHost, host: PlannedHost) -> bool:
-    """Return whether `other` is in the /etc/hosts of `host`. A new application must not change every host.
+def _list_named_hosts(registry: HostRegistry, host: PlannedHost) -> tuple[PlannedHost, ...]:
+    """Return the entries of a host's /etc/hosts. A new application must not change every host.
 
     A monitoring server lists all hosts, because it names each log folder after the sender's entry.
     """
-    if registry.service(host).kind == "monitoring":
-        return True
-    return other.service == host.service or registry.service(other).kind != MANAGED_APPLICATION
+    kind = registry.service(host).kind
+    if kind == "monitoring":
+        return registry.hosts
+    return registry.platform_hosts + (registry.of_service(host.service) if kind == MANAGED_APPLICATION else ())
 
 
 def _time_client_variables(registry: HostRegistry, host: PlannedHost) -> dict[str, list[str]]:
@@ -99,7 +100,7 @@ def _platform_port_variables(registry: HostRegistry, host: PlannedHost) -> dict[
     ports = PLATFORM_PORTS.get(registry.service(host).kind)
     if not ports:
         return {}
-    platform = [other.address for other in registry.hosts if registry.service(other).kind != MANAGED_APPLICATION]
+    platform = [other.address for other in registry.platform_hosts]
     return {"base_platform_ports": list(ports), "base_platform_addresses": platform}
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost
@@ -17,9 +18,9 @@ def _list_ping_targets(registry: HostRegistry, host: PlannedHost) -> list[dict[s
     targets = []
     for site in registry.cloud.sites:
         milliseconds = known.get(frozenset({host.site, site}))
-        candidates = [other for other in (*registry.of_kind("etcd"), *registry.hosts) if other.site == site]
-        if site != host.site and milliseconds is not None and candidates:
-            targets.append({"site": site, "address": candidates[0].address, "declared_ms": _int_if_whole(milliseconds)})
+        target = next((other for other in chain(registry.of_kind("etcd"), registry.hosts) if other.site == site), None)
+        if site != host.site and milliseconds is not None and target:
+            targets.append({"site": site, "address": target.address, "declared_ms": _int_if_whole(milliseconds)})
     return targets
 
 

@@ -9,8 +9,9 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import NamedTuple
 
+from topology.derived.cloud_cache import cache_per_cloud
 from topology.derived.network_flows import list_source_applications
-from topology.model import Cloud
+from topology.model import Cloud, Service
 
 DHCP_PORTS = 3
 """The addresses left in every allocation pool, one for each DHCP agent of a highly available Neutron."""
@@ -64,14 +65,24 @@ def servers_by_subnet(
     """
     default = next((name for name, zone in cloud.zones.items() if zone.kind == "tenant"), "")
     found: dict[tuple[str, str, str], list[ServerIdentity]] = {}
-    for name, service in cloud.services.items():
-        for site, count in service.placement.items() if department in {None, service.department} else ():
+    services = cloud.services if department is None else _index_services(cloud).get(department, {})
+    for name, service in services.items():
+        for site, count in service.placement.items():
             subnet = (service.department, service.zone or default, site)
             found.setdefault(subnet, []).extend(ServerIdentity(*subnet, name, number) for number in range(1, count + 1))
     for owner in cloud.departments if department is None else (department,):
         for server in _list_self_managed_servers(cloud, owner, held):
             found.setdefault((server.department, server.zone, server.site), []).append(server)
     return found
+
+
+@cache_per_cloud
+def _index_services(cloud: Cloud) -> Mapping[str, Mapping[str, Service]]:
+    """Return the services of each department, so that a call for one department does not search them all."""
+    index: dict[str, dict[str, Service]] = {}
+    for name, service in cloud.services.items():
+        index.setdefault(service.department, {})[name] = service
+    return index
 
 
 def _list_self_managed_servers(cloud: Cloud, department: str, held: Container[str]) -> Iterator[ServerIdentity]:

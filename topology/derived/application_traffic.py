@@ -21,7 +21,7 @@ NAMED_ZONE = "zone:"
 
 
 @cache_per_cloud
-def _index_needs(cloud: Cloud) -> Mapping[tuple[str, str], Mapping[str, DeclaredApplication]]:
+def _index_needs(cloud: Cloud) -> Mapping[tuple[str, str], tuple[DeclaredApplication, ...]]:
     """Return an index from each ("service", NAME) and ("application", NAME) to the applications that depend on it.
 
     Every managed application is a service, so a search for each service would take quadratic time.
@@ -32,11 +32,11 @@ def _index_needs(cloud: Cloud) -> Mapping[tuple[str, str], Mapping[str, Declared
             for kind, name in (("service", need.service), ("application", need.spec.application)):
                 if name:
                     index.setdefault((kind, name), {})[application.name] = application
-    return index
+    return {key: tuple(applications.values()) for key, applications in index.items()}
 
 
 def _list_needing(cloud: Cloud, kind: str, name: str) -> tuple[DeclaredApplication, ...]:
-    return tuple(_index_needs(cloud).get((kind, name), {}).values())
+    return _index_needs(cloud).get((kind, name), ())
 
 
 def get_service_zone(cloud: Cloud, service: str) -> str:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from functools import lru_cache, wraps
-from typing import TypeVar
+from functools import cache, lru_cache, partial, wraps
+from typing import Concatenate, ParamSpec, TypeVar
 
 from topology.model import Cloud
 
+P = ParamSpec("P")
 T = TypeVar("T")
 
 
@@ -20,15 +21,18 @@ class _CloudIdentity:
     cloud: Cloud = field(compare=False)
 
 
-def cache_per_cloud(derive: Callable[[Cloud], T]) -> Callable[[Cloud], T]:
-    """Cache a function's results for the last two clouds, which covers both revisions of a change."""
+def cache_per_cloud(derive: Callable[Concatenate[Cloud, P], T]) -> Callable[Concatenate[Cloud, P], T]:
+    """Cache a function's results for the last two clouds, which covers both revisions of a change.
+
+    Callers share a result, so they must not change it.
+    """
 
     @lru_cache(maxsize=2)
-    def look_up(key: _CloudIdentity) -> T:
-        return derive(key.cloud)
+    def bind_cloud(key: _CloudIdentity) -> Callable[..., T]:
+        return cache(partial(derive, key.cloud))
 
     @wraps(derive)
-    def cached(cloud: Cloud) -> T:
-        return look_up(_CloudIdentity(id(cloud), cloud))
+    def cached(cloud: Cloud, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return bind_cloud(_CloudIdentity(id(cloud), cloud))(*args, **kwargs)
 
     return cached

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from govcloud.text import Text
 from topology.derived.backup_space import BackupSpace, estimate_backup_space
+from topology.derived.cloud_cache import cache_per_cloud
 from topology.kind_names import SERVICE_KIND_NAMES
 
 if TYPE_CHECKING:
@@ -134,6 +135,7 @@ def is_database(service: Service) -> bool:
     return get_kind_spec(service.kind).is_database
 
 
+@cache_per_cloud
 def list_databases(cloud: Cloud) -> dict[str, Service]:
     """Return the database services of every engine, in the order of the file."""
     return {name: service for name, service in cloud.services.items() if is_database(service)}
@@ -145,6 +147,7 @@ def select_capable_services(cloud: Cloud, is_capable: Callable[[ServiceKindSpec]
     return {name: service for name, service in cloud.services.items() if service.kind in kinds}
 
 
+@cache_per_cloud
 def list_leased_databases(cloud: Cloud) -> dict[str, Service]:
     """Return the database services whose primary holds a lease in etcd."""
     return select_capable_services(cloud, lambda kind: kind.holds_etcd_lease)

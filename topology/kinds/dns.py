@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.derived import application_traffic as traffic
 from topology.derived.applications import HTTPS_PORT, find_dns_service, list_applications
+from topology.derived.cloud_cache import cache_per_cloud
 from topology.derived.dependencies import find_candidates
 from topology.derived.service_kind import (
     ANY,
@@ -30,6 +31,7 @@ FIRST_POOL_PORT = 6432
 STATUS_PORT = 7000
 
 
+@cache_per_cloud
 def list_proxied_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     """Return the databases that a `dns` service's proxy routes to, in the order of their ports.
 
@@ -40,6 +42,7 @@ def list_proxied_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys((*declared, *traffic.list_needed_services(cloud, entrance, ANY_DATABASE))))
 
 
+@cache_per_cloud
 def _list_declared_databases(cloud: Cloud, entrance: str) -> tuple[str, ...]:
     wanted = set(find_candidates(cloud, entrance, ANY_DATABASE))
     for app in cloud.of_kind("app"):
