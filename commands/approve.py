@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -10,9 +9,7 @@ from typing import TYPE_CHECKING
 from commands.plan_text import describe_plan
 from govcloud.console import Console
 from govcloud.errors import GateRefused, InputInvalid
-from govcloud.home import get_state_directory
 from govcloud.text import Text
-from topology.load import cloud_of, read
 
 if TYPE_CHECKING:
     from dr_drills.evidence.approvals.plan_file import PlanFile
@@ -22,21 +19,21 @@ def write_approval(console: Console, path: Path, plan: str, who: str, key: Path,
     """Sign, as the second person, the plan that `plan` names by its file or its digest; write the approval file."""
     from dr_drills.drills.run_approvals import approve_plan
     from dr_drills.evidence.approvals.plan_file import NEW_FILE_HINT, PLANS_FOLDER, find_plan_file
+    from playbooks.controller.deployed_cloud import open_cloud
 
     console.limit_width()
-    reading = read(path)
-    cloud = cloud_of(reading).name
-    found = find_plan_file(plan, get_state_directory(cloud, os.environ).folder / PLANS_FOLDER)
+    deployed = open_cloud(path, console.note)
+    found = find_plan_file(plan, deployed.home.folder / PLANS_FOLDER)
     if found is None:
         what = Text(
             "the plan cannot be shown, so it was not signed: its file is neither there nor in the current directory",
             "无法显示方案，因此未签署：该位置和当前目录中都没有其方案文件",
         )
         raise InputInvalid(what, code="plan-file-missing", where=plan, fix=NEW_FILE_HINT)
-    _require_same_topology(found, path, reading.digest)
-    _show_plan(console, found, cloud)
+    _require_same_topology(found, path, deployed.digest)
+    _show_plan(console, found, deployed.cloud.name)
     _confirm_signing(console)
-    file, made = approve_plan(path, found.digest, who, key, to, console.note)
+    file, made = approve_plan(deployed, found.digest, who, key, to)
     console.print_document(
         {"ok": True, "exit_code": 0, "approval": str(file), "statement": made.statement, "plan_file": str(found.path)}
     )

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-
 import typer
 
 from commands import options as o
@@ -27,14 +25,14 @@ _HELP = CommandHelp(
 @command(commands, "clean", about=_HELP)
 def drill_clean(console: Console, path: o.Topology, run: o.DrillRun = "") -> int:
     from commands.injector import find_lab
-    from dr_drills.drills.cloud import connect_to_cloud
+    from dr_drills.drills.failover_tools import build_failover_tools
     from dr_drills.drills.history import has_run_ended
     from dr_drills.drills.leftovers import clean_run, has_leftovers
     from dr_drills.drills.runs import find_run, get_drills_directory, list_runs
-    from govcloud.home import get_state_directory
-    from topology.load import load_cloud
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    folder = get_drills_directory(get_state_directory(load_cloud(path).name, os.environ))
+    deployed = open_cloud(path, console.note)
+    folder = get_drills_directory(deployed.home)
     chosen = [find_run(folder, run)] if run else list_runs(folder)
     ended = [one for one in chosen if has_run_ended(one.events)]
     if run and not ended:
@@ -51,8 +49,8 @@ def drill_clean(console: Console, path: o.Topology, run: o.DrillRun = "") -> int
         )
     results = []
     if pending := [one for one in ended if has_leftovers(one.folder)]:
-        connection = connect_to_cloud(path, find_lab, console.note)
-        results = [clean_run(connection, one, console.note) for one in pending]
+        tools = build_failover_tools(deployed, find_lab)
+        results = [clean_run(tools, one) for one in pending]
     left = [one for one in results if one.rows_or_objects or one.records]
     failure = OutsideFailed(
         Text("some test data could not be deleted", "部分测试数据未能删除"),

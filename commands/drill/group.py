@@ -55,10 +55,12 @@ def drill_plan(
 ) -> int:
     from commands.drill import run as c
     from dr_drills.drills.planning import DrillOptions, resolve_drill_name
+    from playbooks.controller.deployed_cloud import open_cloud
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
-    scenario, chosen, named = resolve_drill_name(path, scenario, level, named)
-    return c.show_drill_plan(console, path, scenario, DrillOptions(chosen, named))
+    deployed = open_cloud(path, console.note)
+    scenario, chosen, named = resolve_drill_name(deployed.cloud, scenario, level, named)
+    return c.show_drill_plan(console, deployed, scenario, DrillOptions(chosen, named))
 
 
 @command(drill, "run", "drill")
@@ -84,9 +86,11 @@ def drill_run(
     from commands.drill.scheduled_runs import run_and_record
     from dr_drills.drills.planning import DrillOptions, resolve_drill_name
     from dr_drills.drills.scheduled_runs import Invocation
+    from playbooks.controller.deployed_cloud import open_cloud
 
     named = {"site": site, "link": link, "carrier": carrier, "feed": feed, "host": host, "service": service}
-    scenario, chosen, named = resolve_drill_name(path, scenario, level, named)
+    deployed = open_cloud(path, console.note)
+    scenario, chosen, named = resolve_drill_name(deployed.cloud, scenario, level, named)
     options = DrillOptions(
         chosen,
         named,
@@ -98,7 +102,7 @@ def drill_run(
         excluded_applications=tuple(excluded),
     )
     invocation = Invocation(scenario, chosen, named, window)
-    return run_and_record(console, path, invocation, lambda: c.run_drill(console, path, scenario, options))
+    return run_and_record(console, deployed, invocation, lambda: c.run_drill(console, deployed, scenario, options))
 
 
 @command(drill, "resume", "drill")

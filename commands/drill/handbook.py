@@ -46,8 +46,9 @@ def write_handbook(
 ) -> int:
     from dr_drills.handbook.book import build_handbook
     from dr_drills.papers.writing import WrittenPapers, write_paper
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    paper, runs = build_handbook(path, datetime.now(UTC), console.note, is_offline=offline)
+    paper, runs = build_handbook(open_cloud(path, console.note), datetime.now(UTC), is_offline=offline)
     files = write_paper(paper, to, "handbook", console.find_time_zone())
     for file in files.values():
         console.say(Text(f"created {file}", f"已生成：{file}"))

@@ -18,6 +18,7 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.evidence.isolated_failovers import DataSource, IsolatedFailoverResult, StoredMessage
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 MIN_LIFETIME_S, MAX_LIFETIME_S = 60, 14 * 86400
 TABLES_FILE = "report.txt"
@@ -83,7 +84,7 @@ def parse_lifetime(text: str) -> int:
 
 def run_test_failover(
     console: Console,
-    path: Path,
+    deployed: DeployedCloud,
     applications: tuple[str, ...],
     source: DataSource,
     lifetime_s: int,
@@ -97,7 +98,7 @@ def run_test_failover(
 
     request = IsolatedFailoverRequest(applications, source, keep, lifetime_s)
     require_open_window(window)
-    record = run_isolated_failover(path, request, find_lab, console.note)
+    record = run_isolated_failover(deployed, request, find_lab)
     access = locate_access_folders(record.home, record.result.run) if record.result.resources == "kept" else None
     report = IsolatedFailoverReport(record.result, record.errors, record.journal.folder, access)
     with suppress(OSError):  # the report is also printed
@@ -165,8 +166,9 @@ def _to_text(message: StoredMessage) -> Text:
 
 def remove_tests(console: Console, path: Path, *, with_kept: bool) -> int:
     from operations.isolated_failover.removal import remove_test_failovers
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    outcome = remove_test_failovers(path, console.note, with_kept=with_kept)
+    outcome = remove_test_failovers(open_cloud(path, console.note), with_kept=with_kept)
     exit_code = max((error.exit_code for error in outcome.errors), default=0)
     remaining = {
         run: {"state": lease.state, "until": lease.until.isoformat(), "operator": lease.operator}

@@ -92,14 +92,16 @@ def drill_test_failover(
     from commands.drill import isolated_failover as c
     from commands.drill.scheduled_runs import run_and_record
     from dr_drills.drills.scheduled_runs import Invocation
+    from playbooks.controller.deployed_cloud import open_cloud
     from topology.language.drill_requirements import TEST_FAILOVER
 
     names, lifetime_s = tuple(application), c.parse_lifetime(deadline)
+    deployed = open_cloud(path, console.note)
     return run_and_record(
         console,
-        path,
+        deployed,
         Invocation(TEST_FAILOVER, window=window, applications=names, source=source.value),
-        lambda: c.run_test_failover(console, path, names, source.value, lifetime_s, window, keep=keep),
+        lambda: c.run_test_failover(console, deployed, names, source.value, lifetime_s, window, keep=keep),
     )
 
 

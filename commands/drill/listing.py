@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
@@ -50,12 +49,11 @@ def list_scenarios(console: Console, path: Path | None = None) -> int:
 def _describe_cloud(console: Console, path: Path) -> tuple[dict[str, object], tuple[Table, ...]]:
     from dr_drills.coverage.load import load_coverage
     from dr_drills.drills.scheduled_runs import read_scheduled_runs, select_last_runs
-    from govcloud.home import get_state_directory
-    from topology.load import load_cloud
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    cloud = load_cloud(path)
-    home = get_state_directory(cloud.name, os.environ)
-    coverage = load_coverage(cloud, home, datetime.now(UTC), console.note, path)
+    deployed = open_cloud(path, console.note)
+    cloud, home = deployed.cloud, deployed.home
+    coverage = load_coverage(deployed, datetime.now(UTC))
     last_runs = {name: run for name, run in select_last_runs(read_scheduled_runs(home)).items() if name in cloud.drills}
     document: dict[str, object] = {
         "drills": {name: one.model_dump(mode="json") for name, one in cloud.drills.items()},

@@ -131,6 +131,7 @@ def write_drill_papers(
     offline: Offline = False,
 ) -> int:
     from dr_drills.papers.writing import PaperRequest, write_papers
+    from playbooks.controller.deployed_cloud import open_cloud
 
     if run and (year or plan_only):
         raise WrongUsage(
@@ -139,7 +140,7 @@ def write_drill_papers(
             fix=Text("select either a year or single runs", "请按年度或按单次执行选择其一"),
         )
     request = PaperRequest(to, year, run or (), plan_only, offline)
-    written = write_papers(path, request, datetime.now(UTC), console.note)
+    written = write_papers(open_cloud(path, console.note), request, datetime.now(UTC))
     if plan := written.plan:
         file, permitted = written.plan_files[console.lang], sum(item.permitted_count for item in plan.items)
         total, overdue = sum(len(item.starts) for item in plan.items), sum(one.is_overdue for one in plan.coverage)

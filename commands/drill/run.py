@@ -25,8 +25,9 @@ from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutcomeUnknown
 from govcloud.text import Text
 
 if TYPE_CHECKING:
-    from dr_drills.drills.active_run import ActiveRun, DrillResult
-    from dr_drills.drills.planning import DrillOptions, PlannedDrill
+    from dr_drills.drills.active_run import ActiveRun, RunResult
+    from dr_drills.drills.planning import DrillOptions, PlannedRun
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 VERDICT_ERRORS: dict[str, GovcloudError | None] = {
     "pass": None,
@@ -47,12 +48,12 @@ def show_scenario(console: Console, name: str) -> int:
     return 0
 
 
-def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+def show_drill_plan(console: Console, deployed: DeployedCloud, name: str, options: DrillOptions) -> int:
     """Show a drill's steps and predicted times without changing anything."""
     from dr_drills.drills.planning import plan_drill
     from dr_drills.drills.run_approvals import save_plan_for_approver
 
-    planned = plan_drill(path, name, options, find_lab, console.note)
+    planned = plan_drill(deployed, name, options, find_lab)
     obstacle, warnings = _check_production_plan(planned, options)
     code = GateRefused.exit_code if obstacle or any(one.refused for one in planned.steps) else 0
     environment = planned.describe_environment()
@@ -83,9 +84,7 @@ def show_drill_plan(console: Console, path: Path, name: str, options: DrillOptio
     return code
 
 
-def _check_production_plan(
-    planned: PlannedDrill, options: DrillOptions
-) -> tuple[GateRefused | None, list[GateRefused]]:
+def _check_production_plan(planned: PlannedRun, options: DrillOptions) -> tuple[GateRefused | None, list[GateRefused]]:
     """Return the error if a drill can only run in the lab, and all reasons why production would refuse it now.
 
     Only the first makes `drill plan` fail, because a plan is usually reviewed outside the drill's time window. Tabletop
@@ -97,8 +96,8 @@ def _check_production_plan(
     is_exempt = options.level == "tabletop" or planned.resolved.scenario.is_recovery
     if is_exempt or planned.environment is FaultEnvironment.LAB:
         return None, []
-    obstacle = find_lab_only_refusal(planned.connection.cloud, planned.resolved)
-    refusal = obstacle or find_production_refusal(planned.connection, planned.resolved)
+    obstacle = find_lab_only_refusal(planned.deployed.cloud, planned.resolved)
+    refusal = obstacle or find_production_refusal(planned.tools, planned.resolved)
     return obstacle, [refusal] if refusal else list_refusals(planned)
 
 
@@ -107,28 +106,31 @@ def _note_untested(console: Console, untested: Iterable[Mapping[str, str]]) -> N
         console.note(Text(f"limitation of this drill: {row['en']}", f"本次演练的局限：{row['zh']}"))
 
 
-def run_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+def run_drill(console: Console, deployed: DeployedCloud, name: str, options: DrillOptions) -> int:
     """Run a drill and write its report. Return 0 only if the drill passed."""
-    from dr_drills.drills.drill import start_run
+    from dr_drills.drills.drill import start_drill
     from dr_drills.drills.planning import plan_drill
     from dr_drills.drills.scenarios.catalogue import load_named_scenario
+    from dr_drills.recovery.run import start_recovery
     from operations.isolated_failover.removal import remove_overdue_tests
-    from topology.load import load_cloud
 
     if options.level == "tabletop":
-        return show_drill_plan(console, path, name, options)
+        return show_drill_plan(console, deployed, name, options)
     console.limit_width()
-    if not load_named_scenario(name).is_recovery:
-        remove_overdue_tests(path, load_cloud(path), console.note)
-    with start_run(plan_drill(path, name, options, find_lab, console.note), options, console.note) as open_run:
+    if load_named_scenario(name).is_recovery:  # A recovery plan or a switchover, started by its name.
+        with start_recovery(plan_drill(deployed, name, options, find_lab), options) as recovery:
+            return _execute_run(console, recovery)
+    remove_overdue_tests(deployed)
+    with start_drill(plan_drill(deployed, name, options, find_lab), options) as open_run:
         return _execute_run(console, open_run)
 
 
 def write_attestation(console: Console, path: Path, site: str, who: str, key: Path, to: Path | None) -> int:
     """Sign and write an attestation that the databases of a lost site are powered off."""
     from dr_drills.drills.attestation import sign_attestation
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    file = sign_attestation(path, site, who, key, to)
+    file = sign_attestation(open_cloud(path, console.note), site, who, key, to)
     console.print_document({"ok": True, "exit_code": 0, "vouched": str(file)})
     console.say(Text(f"power-off attestation: {file}", f"断电确认文件：{file}"))
     return 0
@@ -136,17 +138,20 @@ def write_attestation(console: Console, path: Path, site: str, who: str, key: Pa
 
 def resume_drill(console: Console, path: Path, name: str, options: DrillOptions) -> int:
     """Resume a drill that was interrupted because the govcloud process running it died."""
-    from dr_drills.drills.drill import resume_run
+    from dr_drills.recovery.resume import resume_run
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    with resume_run(path, name, options, find_lab, console.note) as open_run:
+    with resume_run(open_cloud(path, console.note), name, options, find_lab) as open_run:
         return _execute_run(console, open_run)
 
 
 def heal_drill(console: Console, path: Path, name: str) -> int:
     """Undo the faults of one drill run, or of all unfinished runs. Report faults that remain or cannot be checked."""
     from dr_drills.drills.drill import heal_runs
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    healed = heal_runs(path, name, find_lab, DrillProgressPrinter(console, lambda: None).print_event, console.note)
+    print_event = DrillProgressPrinter(console, lambda: None).print_event
+    healed = heal_runs(open_cloud(path, console.note), name, find_lab, print_event)
     code = 5 if healed.active_faults or healed.etcd_unavailable else 0
     rows = [fault._asdict() for fault in healed.active_faults]
     console.print_document({"ok": not code, "exit_code": code, "runs": list(healed.runs), "left": rows})
@@ -178,12 +183,10 @@ def show_history(console: Console, path: Path) -> int:
     """Show a cloud's past drill runs, and the automatic failovers that its failover agents have recorded in etcd."""
     from dr_drills.drills.remote_journals import fetch_failovers
     from dr_drills.drills.runs import get_drills_directory, list_runs
-    from govcloud.home import get_state_directory
-    from topology.load import load_cloud
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    cloud = load_cloud(path)
-    found = list_runs(get_drills_directory(get_state_directory(cloud.name, os.environ)))
-    failovers = fetch_failovers(cloud, path, console.note)
+    deployed = open_cloud(path, console.note)
+    found, failovers = list_runs(get_drills_directory(deployed.home)), fetch_failovers(deployed)
     console.print_document({"ok": True, "exit_code": 0, "runs": run_rows(found), "failovers": failovers})
     console.print_table(run_table(found))
     if failovers:
@@ -193,11 +196,11 @@ def show_history(console: Console, path: Path) -> int:
 
 def create_progress_printer(console: Console, run: ActiveRun) -> DrillProgressPrinter:
     """Return the printer of a run's events, and of the status of its test clients and applications."""
-    connection = run.connection
+    tools = run.tools
     return DrillProgressPrinter(
         console,
-        lambda: connection.workload_runner,
-        watch_applications=lambda: connection.application_workload,
+        lambda: tools.workload_runner,
+        watch_applications=lambda: tools.application_workload,
         is_incident="incident" in run.journal.events[0].data,
     )
 
@@ -205,15 +208,15 @@ def create_progress_printer(console: Console, run: ActiveRun) -> DrillProgressPr
 def _execute_run(console: Console, open_run: ActiveRun) -> int:
     try:
         with create_progress_printer(console, open_run) as timeline:
-            ended = open_run.execute(timeline.print_event, console.note)
+            ended = open_run.execute(timeline.print_event)
     except OutcomeUnknown:
-        open_run.publish_results(console.note)
+        open_run.publish_results()
         raise
-    open_run.publish_results(console.note)
+    open_run.publish_results()
     return _finish_run(console, ended)
 
 
-def _finish_run(console: Console, ended: DrillResult) -> int:
+def _finish_run(console: Console, ended: RunResult) -> int:
     """Print the result of a drill and return the exit code for its verdict (pass, fail or unknown)."""
     failure = VERDICT_ERRORS[ended.verdict]
     code = failure.exit_code if failure else 0
@@ -223,7 +226,7 @@ def _finish_run(console: Console, ended: DrillResult) -> int:
     return code
 
 
-def report_run(console: Console, ended: DrillResult) -> dict[str, Any]:
+def report_run(console: Console, ended: RunResult) -> dict[str, Any]:
     """Print a drill's objectives (RTO, RPO) next to the measured outage and data loss; return them as JSON values."""
     summary = summarize_run(ended.report, ended.verdict, str(ended.page))
     document = {**summary, "folder": str(ended.folder), "reasons": list(ended.reasons)}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from govcloud.console import Console
@@ -14,6 +13,7 @@ from govcloud.text import NOTHING, Text
 if TYPE_CHECKING:
     from dr_drills.drills.schedule_recorder import ScheduleRecorder
     from dr_drills.drills.scheduled_runs import Invocation
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 CODE_BY_EXIT_CODE = {AnswerNo.exit_code: "drill-failed", OutcomeUnknown.exit_code: "drill-inconclusive"}
 _STALE_TIMER = Text(
@@ -24,7 +24,7 @@ _STALE_TIMER = Text(
 )
 
 
-def run_and_record(console: Console, path: Path, invocation: Invocation, run: Callable[[], int]) -> int:
+def run_and_record(console: Console, deployed: DeployedCloud, invocation: Invocation, run: Callable[[], int]) -> int:
     """Run a drill by calling `run`, record its outcome if it matches a scheduled drill, and return the exit code.
 
     Timers pass --window, and every outcome of such a run is recorded. For a manual run only a pass is recorded, because
@@ -32,15 +32,13 @@ def run_and_record(console: Console, path: Path, invocation: Invocation, run: Ca
     """
     from dr_drills.drills.schedule_recorder import ScheduleRecorder
     from dr_drills.drills.scheduled_runs import find_scheduled_drills
-    from topology.load import load_cloud
 
-    cloud = load_cloud(path)
-    calendars = find_scheduled_drills(cloud, invocation)
+    calendars = find_scheduled_drills(deployed.cloud, invocation)
     if not calendars:
         if invocation.window:
             console.note(_STALE_TIMER)
         return run()
-    recorder = ScheduleRecorder(path, cloud, calendars, console.note)
+    recorder = ScheduleRecorder(deployed, calendars)
     try:
         if invocation.window:
             recorder.record_start()

@@ -49,10 +49,11 @@ def drill_stop(
     console: Console, path: o.Topology, *, reason: StopReason = "", wait: StopWait = 360, status: StatusOnly = False
 ) -> int:
     from dr_drills.drills.guards.stop import stop_drills
+    from playbooks.controller.deployed_cloud import open_cloud
 
     if status:
         return _show_stop_status(console, path)
-    result = stop_drills(path, reason, wait, console.note)
+    result = stop_drills(open_cloud(path, console.note), reason, wait)
     problems, activity = result.list_problems(path), result.activity
     code = problems[0].exit_code if problems else 0
     console.print_document(
@@ -86,9 +87,9 @@ def drill_stop(
 
 def _show_stop_status(console: Console, path: Path) -> int:
     from dr_drills.drills.guards.stop import connect_stop_switch
-    from topology.load import load_cloud
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    switch = connect_stop_switch(load_cloud(path), path, console.note)
+    switch = connect_stop_switch(open_cloud(path, console.note))
     reading = switch.read()
     if reading.unknown and not reading.requests:
         what = Text(
@@ -107,9 +108,9 @@ def _show_stop_status(console: Console, path: Path) -> int:
 @command(commands, "allow", about=_ALLOW_HELP)
 def drill_allow(console: Console, path: o.Topology) -> None:
     from dr_drills.drills.guards.stop import connect_stop_switch
-    from topology.load import load_cloud
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    lifted = connect_stop_switch(load_cloud(path), path, console.note).lift()
+    lifted = connect_stop_switch(open_cloud(path, console.note)).lift()
     console.print_document({"ok": True, "exit_code": 0, "lifted": [one.document() for one in lifted]})
     for description in (one.describe() for one in lifted):
         console.say(Text(f"lifted: {description.en}", f"已解除：{description.zh}"))

@@ -18,9 +18,10 @@ from topology.planning.steps import PlanKind, StepAction
 if TYPE_CHECKING:
     from commands.recover.execution import RecoverOptions
     from dr_drills.drills.planning import DrillOptions
-    from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.recovery.planning import RecoveryAssessment
     from dr_drills.repair.observe import CloudInspector
     from dr_drills.repair.state import CloudState, RepairFinding
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 
 @dataclass(frozen=True)
@@ -75,47 +76,47 @@ class CloudDiagnosis:
         return list(dict.fromkeys(one.step.target for one in stops if (one.service, one.step.target) in silent))
 
 
-def inspect_cloud(inspector: CloudInspector, path: Path, options: RecoverOptions) -> CloudDiagnosis:
+def inspect_cloud(inspector: CloudInspector, options: RecoverOptions) -> CloudDiagnosis:
     """Observe and diagnose a cloud without changing it."""
-    from dr_drills.drills.recovery import plan_recovery
     from dr_drills.incidents.sightings import record_sightings
+    from dr_drills.recovery.planning import plan_recovery
     from dr_drills.repair.diagnosis import diagnose_cloud, list_warnings
     from dr_drills.repair.guards import find_rejoin_plan, is_plan_needed
 
-    state = inspector.observe()
+    deployed, state = inspector.deployed, inspector.observe()
     findings = tuple(
-        replace(finding, command=finding.command.replace("TOPOLOGY", shlex.quote(str(path))))
+        replace(finding, command=finding.command.replace("TOPOLOGY", shlex.quote(str(deployed.path))))
         for finding in diagnose_cloud(state)
     )
     is_needed = partial(is_plan_needed, state)
-    assessment = plan_recovery(inspector.opened, state.worlds, options.to, is_needed, alone=options.alone)
+    assessment = plan_recovery(inspector.tools, state.worlds, options.to, is_needed, alone=options.alone)
     served = {client.service: client.served for client in state.clients}
-    record_sightings(inspector.opened.state_directory, served)
+    record_sightings(deployed.home, served)
     diagnoses = {
         name: apply_client_probes(one, served.get(name, Tristate.UNKNOWN), tristate_all(served.values()))
         for name, one in assessment.diagnoses.items()
     }
     signed = _list_signed(options.drill_options)
-    assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(inspector), signed)
-    warnings = (*list_warnings(state), *_list_unfinished(inspector, path))
+    assessment = bind_loss(replace(assessment, diagnoses=diagnoses), get_plans_folder(deployed), signed)
+    warnings = (*list_warnings(state), *_list_unfinished(deployed))
     return CloudDiagnosis(state, assessment, findings, warnings, find_rejoin_plan(state))
 
 
-def _list_unfinished(inspector: CloudInspector, path: Path) -> list[RepairFinding]:
+def _list_unfinished(deployed: DeployedCloud) -> list[RepairFinding]:
     from dr_drills.repair.state import FailedComponent, RepairFinding
     from health.status.unfinished import list_unfinished_operations
 
-    warn, cloud = partial(RepairFinding, component=FailedComponent.SERVICE, needs_operator=True), inspector.opened
-    unfinished = list_unfinished_operations(cloud.state_directory, path, [host.name for host in cloud.fleet.hosts])
+    warn = partial(RepairFinding, component=FailedComponent.SERVICE, needs_operator=True)
+    unfinished = list_unfinished_operations(deployed.home, deployed.path, [host.name for host in deployed.fleet.hosts])
     return [
         warn(one.kind + UNFINISHED, where=one.subject, cause=one.message, command=one.command) for one in unfinished
     ]
 
 
-def get_plans_folder(inspector: CloudInspector) -> Path:
+def get_plans_folder(deployed: DeployedCloud) -> Path:
     from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER
 
-    return inspector.opened.state_directory.folder / PLANS_FOLDER
+    return deployed.home.folder / PLANS_FOLDER
 
 
 def _list_signed(options: DrillOptions) -> Collection[str]:

@@ -15,7 +15,7 @@ from govcloud.text import Text
 
 if TYPE_CHECKING:
     from dr_drills.drills.active_run import ActiveRun
-    from dr_drills.drills.planning import DrillOptions, PlannedDrill
+    from dr_drills.drills.planning import DrillOptions, PlannedRun
     from topology.planning.steps import PlanKind
 
 
@@ -58,7 +58,7 @@ def say_lines(console: Console, lines: Iterable[Text]) -> None:
         console.say(line)
 
 
-def confirm_plan(console: Console, planned: PlannedDrill, options: RecoverOptions) -> None:
+def confirm_plan(console: Console, planned: PlannedRun, options: RecoverOptions) -> None:
     """Ask the operator to confirm a plan, unless --yes was given.
 
     Do not ask if the plan needs a second person's approval and none was given: starting the plan then fails with a
@@ -79,7 +79,7 @@ def execute_run(console: Console, run: AbstractContextManager[ActiveRun], result
     """Execute a recovery or switchover plan, add its summary to `result`, and return its verdict's exit code."""
     with run as open_run, create_progress_printer(console, open_run) as timeline:
         result.plan_kinds |= {request.kind for request in open_run.resolved.courses}
-        ended = open_run.execute(timeline.print_event, console.note)
+        ended = open_run.execute(timeline.print_event)
     result.runs.append(report_run(console, ended))
     failure = VERDICT_ERRORS[ended.verdict]
     return failure.exit_code if failure else 0

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection
     from pathlib import Path
 
-    from dr_drills.drills.planning import PlannedDrill
-    from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.drills.planning import PlannedRun
+    from dr_drills.recovery.planning import RecoveryAssessment
 
 NOTHING_LOST = Text("no acknowledged write will be lost", "不丢失已确认的数据")
 SAVED_FIRST = Text(
@@ -113,7 +113,7 @@ def bind_loss(assessment: RecoveryAssessment, folder: Path, signed: Collection[s
     return replace(assessment, planned=_state_loss(assessment, newest, lossless))
 
 
-def _state_loss(assessment: RecoveryAssessment, after: datetime | None, lossless: list[str]) -> PlannedDrill:
+def _state_loss(assessment: RecoveryAssessment, after: datetime | None, lossless: list[str]) -> PlannedRun:
     from dr_drills.failover.observe.loss import DataLossEstimate
 
     assert assessment.planned

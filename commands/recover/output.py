@@ -15,8 +15,8 @@ from topology.planning.cluster_state import EMPTY_RANK, Tristate, tristate_all
 from topology.planning.steps import PlanKind
 
 if TYPE_CHECKING:
-    from dr_drills.drills.planning import PlannedDrill
-    from dr_drills.drills.recovery import RecoveryAssessment
+    from dr_drills.drills.planning import PlannedRun
+    from dr_drills.recovery.planning import RecoveryAssessment
     from dr_drills.repair.state import ClientImpact, Repair, RepairFinding
     from topology.planning.recovery import ServiceDiagnosis
 
@@ -238,7 +238,7 @@ def describe_recovery_plan(assessment: RecoveryAssessment) -> dict[str, Any] | N
     }
 
 
-def describe_plan(planned: PlannedDrill) -> dict[str, Any]:
+def describe_plan(planned: PlannedRun) -> dict[str, Any]:
     return {
         "plan": planned.resolved.scenario.scenario,
         "plan_sha256": planned.digest,

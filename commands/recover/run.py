@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -31,7 +30,7 @@ from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
 if TYPE_CHECKING:
-    from dr_drills.drills.planning import PlannedDrill
+    from dr_drills.drills.planning import PlannedRun
     from dr_drills.repair.observe import CloudInspector
     from dr_drills.repair.state import Repair, RepairFinding
 
@@ -55,19 +54,19 @@ RUN_ALL = Text("Run these repairs, and then the plan? (yes/no)", "执行这些�
 
 def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     """Repair a cloud and run the recovery plans it needs. Return 0 only if it ends up healthy."""
-    from dr_drills.drills.cloud import connect_to_cloud
     from dr_drills.drills.target_names import require_known_site
     from dr_drills.repair.observe import CloudInspector
+    from playbooks.controller.deployed_cloud import open_cloud
 
     console.limit_width()
     if options.watch and console.as_json:
         raise WrongUsage(
             Text("--watch cannot be combined with --json", "--watch 与 --json 不能同时使用"), code="options-conflict"
         )
-    inspector = CloudInspector(partial(connect_to_cloud, path, find_lab, console.note), console.note)
+    inspector = CloudInspector(open_cloud(path, console.note), find_lab)
     if options.to:
-        require_known_site(inspector.opened.cloud, options.to, f"--to {options.to}")
-    command = RecoverCommand(console, path, options, inspector)
+        require_known_site(inspector.deployed.cloud, options.to, f"--to {options.to}")
+    command = RecoverCommand(console, options, inspector)
     if command.stop_drills() and not options.plan_only:
         command.resume_unless_locked()
     return command.result.emit(console, command.run())
@@ -79,18 +78,19 @@ class RecoverCommand:
     Repairs, such as starting a stopped server, run first: they lose no data and may make a recovery plan unnecessary.
     """
 
-    def __init__(self, console: Console, path: Path, options: RecoverOptions, inspector: CloudInspector) -> None:
+    def __init__(self, console: Console, options: RecoverOptions, inspector: CloudInspector) -> None:
         from dr_drills.repair.progress import RecoveryProgress
 
-        self._console, self._path, self._options, self._inspector = console, path, options, inspector
+        self._console, self._options, self._inspector = console, options, inspector
+        self._deployed, self._path = inspector.deployed, inspector.deployed.path
         self._progress = RecoveryProgress(time.monotonic())
         self._confirmed: set[Repair] = set()
         self._rejoin: PlanKind | None = None
         self._awaited: set[tuple[str, str]] = set()
-        self._plans: list[PlannedDrill] = []
+        self._plans: list[PlannedRun] = []
         self._plan_code = 0
         self._shown: list[Text] = []
-        self._takeover = LockTakeover(console, inspector, options)
+        self._takeover = LockTakeover(console, inspector.deployed.home, options)
         self.result = RecoverResult()
 
     def stop_drills(self) -> bool:
@@ -99,10 +99,10 @@ class RecoverCommand:
         With --plan-only or --watch, running drills are only reported: --plan-only must change nothing, and --watch
         would stop every drill.
         """
-        from dr_drills.drills.handover import list_running_drills, stop_running_drills
+        from dr_drills.recovery.handover import list_running_drills, stop_running_drills
 
         console, options = self._console, self._options
-        if not (names := ", ".join(list_running_drills(self._inspector.opened))):
+        if not (names := ", ".join(list_running_drills(self._inspector.tools))):
             return True
         console.note(
             Text(
@@ -114,18 +114,18 @@ class RecoverCommand:
             return False
         if not options.yes:
             require_confirmation(console, Text("Stop the drill? (yes/no)", "中止该演练？(yes/no)"))
-        stop_running_drills(self._inspector.opened, console.note)
+        stop_running_drills(self._deployed)
         return True
 
     def _close_interrupted_drills(self) -> bool:
-        from dr_drills.drills.handover import close_interrupted_drills
+        from dr_drills.recovery.handover import close_interrupted_drills
 
         print_event = DrillProgressPrinter(self._console, lambda: None).print_event
-        return close_interrupted_drills(self._inspector.opened, find_lab, print_event, self._console.note)
+        return close_interrupted_drills(self._deployed, find_lab, print_event)
 
     def resume_unless_locked(self) -> None:
         """Resume what was interrupted. While another command runs, the diagnosis decides whether to stop it."""
-        from dr_drills.drills.handover import LOCK_ERROR_CODES
+        from dr_drills.recovery.handover import LOCK_ERROR_CODES
 
         try:
             self._resume_interrupted()
@@ -135,22 +135,21 @@ class RecoverCommand:
 
     def _resume_interrupted(self) -> None:
         """Resume a recovery plan whose govcloud process died, and close interrupted drills and repairs."""
-        from dr_drills.drills.drill import resume_run
-        from dr_drills.drills.handover import close_stranded_move
-        from dr_drills.drills.recovery import find_interrupted_recovery
+        from dr_drills.recovery.handover import close_stranded_move
+        from dr_drills.recovery.resume import find_interrupted_recovery, resume_run
         from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs
 
-        console, connection = self._console, self._inspector.opened
+        console, deployed = self._console, self._deployed
         self._close_interrupted_drills()
         print_event = DrillProgressPrinter(console, lambda: None).print_event
-        name = find_interrupted_recovery(connection)
-        if name and not close_stranded_move(connection, name, find_lab, print_event, console.note):
+        name = find_interrupted_recovery(deployed)
+        if name and not close_stranded_move(self._inspector.tools, name, find_lab, print_event):
             console.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
-            run = resume_run(self._path, name, self._options.drill_options, find_lab, console.note, for_recovery=True)
+            run = resume_run(deployed, name, self._options.drill_options, find_lab, for_recovery=True)
             execute_run(console, run, self.result)
-        if list_interrupted_repairs(connection.state_directory):
-            with lock_for_repairs(connection.state_directory, console.note):
-                for folder in list_interrupted_repairs(connection.state_directory):
+        if list_interrupted_repairs(deployed.home):
+            with lock_for_repairs(deployed.home, console.note):
+                for folder in list_interrupted_repairs(deployed.home):
                     name = folder.name
                     console.note(Text(f"resuming {name}, which was interrupted", f"继续执行尚未结束的 {name}"))
                     close_interrupted_repair(folder)
@@ -186,15 +185,15 @@ class RecoverCommand:
 
     def _close_incidents(self, diagnosis: CloudDiagnosis) -> None:
         """Complete the reports of the incidents whose hosts have rejoined without a plan."""
-        from dr_drills.drills.incident_closing import close_incidents
+        from dr_drills.recovery.incidents import close_incidents
 
         if not self._options.plan_only:
-            closed = close_incidents(self._inspector.opened, diagnosis.has_all_hosts_back, self._console.note)
+            closed = close_incidents(self._inspector.tools, diagnosis.has_all_hosts_back)
             self.result.closed += [report_run(self._console, one) for one in closed]
 
     def _act_or_take_over(self, diagnosis: CloudDiagnosis) -> bool:
         """Take the next action or, if another command holds the cloud's lock, stop that command first."""
-        from dr_drills.drills.handover import LOCK_ERROR_CODES
+        from dr_drills.recovery.handover import LOCK_ERROR_CODES
 
         try:
             return self._run_next_action(diagnosis)
@@ -267,10 +266,10 @@ class RecoverCommand:
             say_lines(console, output.list_repairs(due))
         self._confirmed |= repairs
         results = []
-        with lock_for_repairs(inspector.opened.state_directory, console.note):
+        with lock_for_repairs(inspector.deployed.home, console.note):
             # An automatic failover may have happened before the lock was taken or during the confirmation prompt.
             if still_due := [finding for finding in self._diagnose().findings if finding.repair in repairs]:
-                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.opened)
+                results = run_repairs(still_due, inspector.hosts, inspector.nova, inspector.tools)
         self._progress.record_attempts(repairs, time.monotonic())
         self.result.repairs += [outcome.document() for outcome in results]
         for text, error in (
@@ -278,8 +277,8 @@ class RecoverCommand:
         ):
             console.note(Text(f"could not {text.en}: {error.en}", f"未能{text.zh}：{error.zh}"))
 
-    def _run_plan(self, diagnosis: CloudDiagnosis, planned: PlannedDrill) -> None:
-        from dr_drills.drills.drill import start_run
+    def _run_plan(self, diagnosis: CloudDiagnosis, planned: PlannedRun) -> None:
+        from dr_drills.recovery.run import start_recovery
 
         console, options = self._console, self._options
         self._show(diagnosis)
@@ -292,7 +291,7 @@ class RecoverCommand:
         self._rejoin = None
         try:
             # A missed RTO or RPO goes into the report; the loop only cares whether work remains.
-            run = start_run(planned, options.drill_options, console.note, is_incident=True)
+            run = start_recovery(planned, options.drill_options, is_incident=True)
             self._plan_code = execute_run(console, run, self.result)
         except GateRefused as error:
             if error.code in SIGNING_ERRORS:
@@ -308,7 +307,7 @@ class RecoverCommand:
         self._options = replace(options, drill_options=replace(options.drill_options, plan=""))
 
     def _diagnose(self) -> CloudDiagnosis:
-        diagnosis = inspect_cloud(self._inspector, self._path, self._options)
+        diagnosis = inspect_cloud(self._inspector, self._options)
         result, clients = self.result, diagnosis.state.clients
         self._progress.record_observation(diagnosis.state, diagnosis.findings, time.monotonic())
         result.services = output.describe_services(diagnosis.assessment, clients)
@@ -320,14 +319,14 @@ class RecoverCommand:
 
     def _wait_for_failure(self) -> CloudDiagnosis:
         """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
-        from dr_drills.drills.handover import list_running_drills
+        from dr_drills.recovery.handover import list_running_drills
 
         before: object = None
         while True:
             diagnosis = self._diagnose()
             has_work = diagnosis.assessment.planned or any(finding.repair for finding in diagnosis.findings)
             # A drill ends by itself when it notices a real failure.
-            if has_work and not list_running_drills(self._inspector.opened):
+            if has_work and not list_running_drills(self._inspector.tools):
                 if self._options.plan_only or not self._close_interrupted_drills():
                     return diagnosis
                 continue
@@ -352,44 +351,46 @@ class RecoverCommand:
         say_lines(self._console, build_section(TO_TYPE, (*lines, *more)))
 
     def _prepare_next_commands(self, diagnosis: CloudDiagnosis) -> list[Text]:
-        """Return the commands that run the repairs or the plan. If that needs an approver, write its plan file."""
+        """Return the commands that run the repairs or the plan. Write the plan's file for an approver."""
         from dr_drills.evidence.approvals.plan_file import save_plan_file
 
         assessment, options = diagnosis.assessment, self._options
         chosen = (*(("--to", options.to) if options.to else ()), *(("--alone",) if options.alone else ()))
-        if not (assessment.planned and assessment.planned.needs_second_person):
-            if assessment.planned:  # A failback may be approved in advance, in case it has to rebuild a server.
-                save_plan_file(get_plans_folder(self._inspector), assessment.planned.content, is_confirmed=False)
-            has_work = assessment.planned or any(finding.repair for finding in diagnosis.findings)
-            return [TO_RUN, format_command("govcloud", "recover", self._path, *chosen)] if has_work else []
-        folder, sites = get_plans_folder(self._inspector), diagnosis.list_unconfirmed_sites()
-        file = save_plan_file(folder, assessment.planned.content, is_confirmed=assessment.loss is not None)
-        self.result.way_out = {**(self.result.way_out or {}), "plan_file": str(file)}
-        words = (*chosen, "--yes") if options.yes else chosen
-        return list(describe_signing(self._path, file, assessment.approvers, sites, words))
+        if planned := assessment.planned:
+            # Every plan gets a file: a failback may be approved in advance, in case it has to rebuild a server.
+            is_confirmed = planned.needs_second_person and assessment.loss is not None
+            file = save_plan_file(get_plans_folder(self._deployed), planned.content, is_confirmed=is_confirmed)
+            if planned.needs_second_person:
+                self.result.way_out = {**(self.result.way_out or {}), "plan_file": str(file)}
+                sites, words = diagnosis.list_unconfirmed_sites(), (*chosen, "--yes") if options.yes else chosen
+                return list(describe_signing(self._path, file, assessment.approvers, sites, words))
+        has_work = planned or any(finding.repair for finding in diagnosis.findings)
+        return [TO_RUN, format_command("govcloud", "recover", self._path, *chosen)] if has_work else []
 
 
 def switchover(console: Console, path: Path, options: RecoverOptions, service: str = "") -> int:
     """Move the primary of one database service, or of all, to another site; return the exit code."""
-    from dr_drills.drills.cloud import connect_to_cloud
-    from dr_drills.drills.drill import start_run
+    from dr_drills.drills.failover_tools import build_failover_tools
     from dr_drills.drills.guards.etcd import require_equal_etcd_members
-    from dr_drills.drills.recovery import RecoveryAssessment, observe_stable_states, plan_switchover
+    from dr_drills.recovery.planning import RecoveryAssessment, observe_stable_states, plan_switchover
+    from dr_drills.recovery.run import start_recovery
     from dr_drills.repair.client_probes import probe_clients
+    from playbooks.controller.deployed_cloud import open_cloud
 
     console.limit_width()
-    connection, result = connect_to_cloud(path, find_lab, console.note), RecoverResult()
-    require_equal_etcd_members(connection.fleet, connection.credentials)
-    planned = plan_switchover(connection, options.to, service=service)
+    deployed, result = open_cloud(path, console.note), RecoverResult()
+    tools = build_failover_tools(deployed, find_lab)
+    require_equal_etcd_members(deployed.fleet, tools.credentials)
+    planned = plan_switchover(tools, options.to, service=service)
     result.way_out = output.describe_plan(planned)
     say_lines(console, output.describe_actions((), RecoveryAssessment({}, planned)))
     if options.plan_only:
         return result.emit(console, 0)
     confirm_plan(console, planned, options)
-    code = execute_run(console, start_run(planned, options.drill_options, console.note), result)
-    states = observe_stable_states(connection)
+    code = execute_run(console, start_recovery(planned, options.drill_options), result)
+    states = observe_stable_states(tools)
     assessment = RecoveryAssessment({name: diagnose_service(state) for name, state in states.items()}, states=states)
-    clients = probe_clients(connection.fleet, connection.credentials, connection.hosts)
+    clients = probe_clients(deployed.fleet, tools.credentials, tools.ssh)
     result.services, to = output.describe_services(assessment, clients), planned.resolved.courses[0].case.to
     result.clients = {client.service: client.document() for client in clients}
     moved = all(assessment.diagnoses[name].leader == to for name in planned.resolved.services)

@@ -13,7 +13,7 @@ from topology.planning.cluster_state import Tristate
 
 if TYPE_CHECKING:
     from commands.recover.diagnosis import CloudDiagnosis
-    from dr_drills.repair.observe import CloudInspector
+    from govcloud.home import StateDirectory
 
 CONFIRM_S = 5.0
 """How long an outage must outlast its first diagnosis. A deployment or a switchover pauses writes for less."""
@@ -28,8 +28,8 @@ RUN_WITHOUT_YES = Text(
 class LockTakeover:
     """Takes the lock over if the operator agrees or, with --yes, if two diagnoses in a row show an outage."""
 
-    def __init__(self, console: Console, inspector: CloudInspector, options: RecoverOptions) -> None:
-        self._console, self._inspector, self._options, self._refusals = console, inspector, options, 0
+    def __init__(self, console: Console, home: StateDirectory, options: RecoverOptions) -> None:
+        self._console, self._home, self._options, self._refusals = console, home, options, 0
 
     def resolve(self, refusal: GateRefused, diagnosis: CloudDiagnosis) -> None:
         """Return when the cloud should be diagnosed again. Raises `refusal` if the other command is to continue."""
@@ -47,5 +47,5 @@ class LockTakeover:
         elif self._refusals == 1:
             time.sleep(CONFIRM_S)
             return
-        if not take_over_cloud_lock(self._inspector.opened.state_directory, self._console.note):
+        if not take_over_cloud_lock(self._home, self._console.note):
             raise refusal

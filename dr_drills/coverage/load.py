@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from datetime import datetime
-from pathlib import Path
 
 from dr_drills.coverage.rehearsals import Rehearsal, list_rehearsals, list_test_failover_rehearsals
 from dr_drills.coverage.subjects import SubjectCoverage, compute_coverage
@@ -18,35 +17,32 @@ from dr_drills.evidence.journal.replication import HEADS_PREFIX, parse_run_id
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.home import StateDirectory
 from govcloud.text import Text
-from inventories.hosts import build_host_registry
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.store.sharing import try_pull_state
-from topology.addressing.ledger import load_address_plan
 from topology.model import Cloud
 
 NoteCallback = Callable[[Text], None]
 JournalEvents = Sequence[Event]
 
 
-def load_coverage(
-    cloud: Cloud, home: StateDirectory, now: datetime, note: NoteCallback, topology: Path | None = None
-) -> tuple[SubjectCoverage, ...]:
+def load_coverage(deployed: DeployedCloud, now: datetime) -> tuple[SubjectCoverage, ...]:
     """Return which kinds of failure have been drilled, and when, for each of a cloud's databases and applications.
 
-    With `topology`, the runs of other machines are fetched too, from the state backend and from the cloud's etcd. A
-    source that cannot be read causes a warning.
+    The runs of other machines are fetched from the state backend and from the cloud's etcd. A source that
+    cannot be read causes a warning.
     """
-    if topology:
-        try:
-            try_pull_state(home, note)
-        except GovcloudError as error:
-            note(_describe_missing_runs(error))
+    cloud, home, note = deployed.cloud, deployed.home, deployed.note
+    try:
+        try_pull_state(home, note)
+    except GovcloudError as error:
+        note(_describe_missing_runs(error))
     runs = list_runs(get_drills_directory(home))
     for run in runs:
         if run.read_error:
             note(_describe_unreadable_run(run.read_error))
     journals: list[JournalEvents] = [run.events for run in runs]
-    if topology and home.folder.exists():  # Without the state, this machine has no credentials for etcd.
-        journals += _fetch_other_journals(cloud, topology, {run.name for run in runs}, note)
+    if home.folder.exists():  # Without the state, this machine has no credentials for etcd.
+        journals += _fetch_other_journals(deployed, {run.name for run in runs})
     return compute_coverage(cloud, list_all_rehearsals(cloud, home, journals), now)
 
 
@@ -60,15 +56,12 @@ def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallb
                 note(_describe_unreadable_run(error))
 
 
-def _fetch_other_journals(
-    cloud: Cloud, topology: Path, known: Collection[str], note: NoteCallback
-) -> Iterator[JournalEvents]:
+def _fetch_other_journals(deployed: DeployedCloud, known: Collection[str]) -> Iterator[JournalEvents]:
     try:
-        hosts = build_host_registry(cloud, load_address_plan(cloud, topology))
-        if etcd := load_journal_replicas(topology, hosts, note).quorum:
-            yield from read_etcd_journals(etcd, known, note)
+        if etcd := load_journal_replicas(deployed.path, deployed.registry, deployed.note).quorum:
+            yield from read_etcd_journals(etcd, known, deployed.note)
     except GovcloudError as error:
-        note(_describe_missing_runs(error))
+        deployed.note(_describe_missing_runs(error))
 
 
 def list_all_rehearsals(cloud: Cloud, home: StateDirectory, journals: Iterable[JournalEvents]) -> Iterator[Rehearsal]:

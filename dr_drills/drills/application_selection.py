@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.workloads.applications import ApplicationWorkload
 from dr_drills.workloads.database_targets import list_database_targets
 from dr_drills.workloads.receipt_log import RECEIPTS_FILE, ReceiptLog
@@ -24,6 +24,7 @@ from inventories.components import Component
 from playbooks.controller.connections import HostConnections
 from topology.derived.applications import find_application
 from topology.derived.protection import Protection, list_protection
+from topology.model import Cloud
 
 AGENT_TIMEOUTS = RequestTimeouts(0.5, 2.0)
 MAX_STEP_TIMEOUT_S = 30
@@ -83,7 +84,7 @@ class ApplicationSelection:
 
 
 def select_applications(
-    connection: CloudConnection,
+    tools: FailoverTools,
     services: Collection[str],
     folder: Path,
     note: Callable[[Text], None],
@@ -95,22 +96,22 @@ def select_applications(
     `services` are the database services that the run covers, and `folder` is the run's directory. An `affected`
     application is measured even if it needs another database service.
     """
-    fleet, receipts = connection.fleet, ReceiptLog(folder / RECEIPTS_FILE)
+    cloud, fleet, receipts = tools.deployed.cloud, tools.deployed.fleet, ReceiptLog(folder / RECEIPTS_FILE)
     deployed = {application.name: _limit_timeout(application) for application in fleet.list_applications()}
-    targets = list_database_targets(fleet, connection.credentials, services)
-    run_on_host = partial(_run_on_host, connection.hosts) if connection.hosts else None
+    targets = list_database_targets(fleet, tools.credentials, services)
+    run_on_host = partial(_run_on_host, tools.ssh) if tools.ssh else None
     applications, clients = [], []
-    for protection in list_protection(connection.cloud):
+    for protection in list_protection(cloud):
         spec, application = protection.application.spec, deployed.get(protection.application.name)
-        clusters = _list_clusters(protection, connection)
+        clusters = _list_clusters(protection, cloud)
         name, uncovered = protection.application.name, clusters - set(services)
         is_affected = not uncovered if affected is None else name in affected
         reason = EXCLUDED if name in excluded else _explain_skip(application, () if is_affected else uncovered)
         if application and not reason:
             servers = [host.address for host in fleet.running(Component.DNS) if host.service == application.dns_service]
-            probe = TransactionProbe(application, connection.credentials, run_on_host)
+            probe = TransactionProbe(application, tools.credentials, run_on_host)
             clients.append(TransactionClient(application, probe, InstanceFinder(application, servers), receipts))
-        tier = connection.cloud.tiers[spec.tier]
+        tier = cloud.tiers[spec.tier]
         writers = frozenset(target.service for target in targets if target.cluster in clusters)
         start_s = float(spec.program.start_timeout) if spec.program else 0.0
         applications.append(
@@ -131,7 +132,7 @@ def _limit_timeout(application: DeployedApplication) -> DeployedApplication:
     return replace(application, probe=application.probe.model_copy(update={"timeout": MAX_STEP_TIMEOUT_S}))
 
 
-def _list_clusters(protection: Protection, connection: CloudConnection) -> set[str]:
+def _list_clusters(protection: Protection, cloud: Cloud) -> set[str]:
     """Return the database services that an application needs, directly or through other applications."""
     clusters: set[str] = set()
     seen, pending = {protection.application.name}, [protection.application]
@@ -140,7 +141,7 @@ def _list_clusters(protection: Protection, connection: CloudConnection) -> set[s
         clusters |= {need.service for need in application.list_needs("database") if need.service}
         for name in {need.spec.application or "" for need in application.list_needs("application")} - seen:
             seen.add(name)
-            pending += filter(None, [find_application(connection.cloud, name)])
+            pending += filter(None, [find_application(cloud, name)])
     return clusters
 
 

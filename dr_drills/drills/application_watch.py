@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from hashlib import sha256
@@ -12,7 +13,7 @@ from typing import Any
 from dr_drills.drills.application_selection import EXCLUDED, ApplicationSelection, DrilledApplication
 from dr_drills.drills.baseline import BaselineClient
 from dr_drills.drills.guards.capacity import READINESS_RULES
-from dr_drills.drills.history import find_first_action_s, find_outage_start_s, has_made_changes
+from dr_drills.drills.history import find_first_action_s, find_outage_start_s
 from dr_drills.drills.monitor import APPLICATION_PREFIX, compute_check_interval
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.journal.event import Event, EventKind
@@ -27,7 +28,7 @@ from govcloud.text import Text, abbreviate_names, make_printable
 
 BASELINE_GATE = "applications"
 """The id of the `gate` event that names the applications that were down before the run changed anything."""
-BASELINE_S, BASELINE_LIMIT_S, RECOVERY_BASELINE_LIMIT_S = 3.0, 30.0, 5.0
+BASELINE_S = 3.0
 MIN_WAIT_S, RECOVERY_WAIT_S = 120.0, 60.0
 """How long to wait for an application that stays down: at least MIN_WAIT_S in a drill, else RECOVERY_WAIT_S."""
 MAX_WAIT_S = 900.0
@@ -42,7 +43,7 @@ ABORT_LIMIT_S = 30.0
 NEVER_ANSWERED = Text("the application never responded during the run", "该应用在运行期间从未应答")
 
 
-class ApplicationWatch:
+class ApplicationWatch(ABC):
     """Waits for the applications to recover during a drill or recovery, and measures their outage and data loss."""
 
     def __init__(
@@ -60,42 +61,19 @@ class ApplicationWatch:
         self._unrecovered: set[str] = set()
 
     @contextmanager
-    def run_clients(self) -> Iterator[None]:
-        """Run the applications' test clients for the duration of the block."""
+    def run_clients(self, *, is_baseline: bool = False) -> Iterator[None]:
+        """Run the applications' test clients for the duration of the block. In a baseline, no fault is expected."""
         if not self._workload.clients:
             yield
             return
-        self._workload.backoff.is_baseline = not (
-            self._resolved.scenario.is_recovery or has_made_changes(self._log.events)
-        )
+        self._workload.backoff.is_baseline = is_baseline
         with self._workload.run_clients() as self._runner:
             for name in self._read_excluded():
                 self._runner.stop_client(name)
             yield
 
-    def list_required_clients(self) -> list[BaselineClient]:
-        """Return the clients of the applications that must work before a drill begins."""
-        return [
-            BaselineClient.from_runner(
-                self._runner, one.name, self._workload.compute_max_pause_s(one), is_application=True
-            )
-            for one in self._list_watched()
-            if self._runner and self._is_required(one.name)
-        ]
-
-    def list_blocking_findings(self, findings: Sequence[str]) -> list[str]:
-        """Return the `status` findings that a required application is not ready. It may have no probe to show that."""
-        names = filter(self._is_required, self._declared)
-        prefixes = tuple(f"{APPLICATION_PREFIX}{rule} {name} " for name in names for rule in READINESS_RULES)
-        return [line for line in findings if line.startswith(prefixes)]
-
-    def end_baseline(self) -> None:
-        """Let the clients overlap their requests, as an outage is expected from now on."""
-        self._workload.backoff.is_baseline = False
-
-    def drop_failing_clients(self) -> None:
-        """Stop measuring each application that already fails and is not required, and journal its name."""
-        limit_s = RECOVERY_BASELINE_LIMIT_S if self._resolved.scenario.is_recovery else BASELINE_LIMIT_S
+    def drop_failing_clients(self, limit_s: float) -> None:
+        """Stop measuring each application that is not required and still fails after `limit_s`; journal its name."""
         until_s = self._clock.monotonic() + limit_s
         pending = [client for client in self._list_watched() if not self._is_required(client.name)]
         while (pending := [one for one in pending if not self._has_been_up_for(one, BASELINE_S)]) and (
@@ -128,14 +106,11 @@ class ApplicationWatch:
             serving = [client for client in self._list_watched() if self._has_been_up_for(client, 0.0)]
             self._workload.count_before_rejoin({client.name: before_s for client in serving})
 
-    def wait_after_rejoin(self, since_s: float, list_findings: Callable[[], Sequence[str]]) -> None:
+    def wait_after_rejoin(self, since_s: float) -> None:
         """Wait, after the lost sites have rejoined, until the applications are stable again.
 
-        Each application that has responded during this run must work for the scenario's `hold` time after `since_s`. A
-        drill first waits for the application servers that it took down, so that the cloud ends as healthy as it began.
+        Each application that has responded during this run must work for the scenario's `hold` time after `since_s`.
         """
-        if self._declared and not self._resolved.scenario.is_recovery:
-            self._wait_for_instances(list_findings)
         deadlines = {}
         for client in self._list_watched():
             if (served_s := find_last_acknowledged_time(self._list_attempts(client))) is not None:
@@ -196,25 +171,6 @@ class ApplicationWatch:
             "control": (known.control or "unknown") if client.kind.writes else None,
         }
 
-    def _is_required(self, name: str) -> bool:
-        application = self._declared[name]
-        return (
-            application.is_affected and application.skip_reason != EXCLUDED and not self._resolved.scenario.is_recovery
-        )
-
-    def _may_be_slow(self, client: TransactionClient) -> bool:
-        """Return whether none of a client's requests has failed. A recovery does not wait for the first answer."""
-        attempts = self._list_attempts(client)
-        return all(one.acknowledged for one in attempts) if attempts else self._resolved.scenario.is_recovery
-
-    def _explain_exclusion(self, failure: str | None, attempts: Sequence[Attempt]) -> Text | None:
-        if failure is not None:
-            return Text(f"it was already down before the run: {failure}", f"运行开始前已不可用：{failure}")
-        # A real recovery begins with the databases down, so it cannot tell whether the application worked before.
-        if self._resolved.scenario.is_recovery and not any(one.acknowledged for one in attempts):
-            return NEVER_ANSWERED
-        return None
-
     def _find_times(self) -> RunTimes | None:
         events = self._log.events
         fault_s = find_outage_start_s(events)
@@ -225,34 +181,6 @@ class ApplicationWatch:
         recover_by_s = math.inf if needs_healing else _find_heal_start_s(events)
         begun_s = find_first_action_s(events) or fault_s
         return RunTimes(begun_s, fault_s, max([fault_s, *faults]), recover_by_s, self._resolved.hold_s)
-
-    def _compute_deadline(self, client: TransactionClient, down_s: float) -> float:
-        """Return until when to wait for an application that has been down since `down_s`."""
-        now_s = self._clock.monotonic()
-        if self._resolved.scenario.is_recovery:
-            return now_s + RECOVERY_WAIT_S
-        return max(now_s + MIN_WAIT_S, down_s + self._declared[client.name].rto_s + self._resolved.hold_s)
-
-    def _wait_for_instances(self, list_findings: Callable[[], Sequence[str]]) -> None:
-        """Wait for the applications' `status` findings to clear, except findings that existed before the run."""
-        gates = (event for event in self._log.events if event.kind == EventKind.GATE)
-        known = {line.partition(": ")[0] for event in gates for line in event.data.get("remarks") or ()}
-        start_s = max(application.start_timeout_s for application in self._declared.values())
-        began_s = self._clock.monotonic()
-        until_s = began_s + min(MAX_WAIT_S, max(MIN_WAIT_S, start_s + PROGRESS_GRACE_S))
-        while new := [
-            one for one in list_findings() if AWAITED_FINDING.match(one) and one.partition(": ")[0] not in known
-        ]:
-            if self._clock.monotonic() > until_s:
-                lines = make_printable("; ".join(new))
-                self._note(
-                    Text(
-                        f"some applications are still unhealthy after the sites rejoined: {lines}",
-                        f"各中心重新加入后仍有应用异常：{lines}",
-                    )
-                )
-                return
-            self._clock.sleep(compute_check_interval(self._clock.monotonic() - began_s))
 
     def _wait_until_stable(self, deadlines: dict[TransactionClient, float], since_s: float) -> None:
         """Wait until each test client has succeeded for the hold time after `since_s`, or its deadline has passed.
@@ -313,6 +241,102 @@ class ApplicationWatch:
     def _read_excluded(self) -> dict[str, str]:
         gates = (e for e in self._log.events if e.kind == EventKind.GATE and e.row == BASELINE_GATE)
         return {name: detail for event in gates for name, detail in event.data["down"].items()}
+
+    def _may_be_slow(self, client: TransactionClient) -> bool:
+        """Return whether a client has had responses, and none of its requests has failed."""
+        attempts = self._list_attempts(client)
+        return bool(attempts) and all(one.acknowledged for one in attempts)
+
+    def _explain_exclusion(self, failure: str | None, _attempts: Sequence[Attempt], /) -> Text | None:
+        if failure is None:
+            return None
+        return Text(f"it was already down before the run: {failure}", f"运行开始前已不可用：{failure}")
+
+    @abstractmethod
+    def _is_required(self, name: str, /) -> bool:
+        """Return whether an application must work before the run may begin."""
+
+    @abstractmethod
+    def _compute_deadline(self, client: TransactionClient, down_s: float, /) -> float:
+        """Return until when to wait for an application that has been down since `down_s`."""
+
+
+class DrillApplicationWatch(ApplicationWatch):
+    """A drill begins only if the affected applications work, and waits for each of them as long as its RTO."""
+
+    def list_required_clients(self) -> list[BaselineClient]:
+        """Return the clients of the applications that must work before a drill begins."""
+        return [
+            BaselineClient.from_runner(
+                self._runner, one.name, self._workload.compute_max_pause_s(one), is_application=True
+            )
+            for one in self._list_watched()
+            if self._runner and self._is_required(one.name)
+        ]
+
+    def list_blocking_findings(self, findings: Sequence[str]) -> list[str]:
+        """Return the `status` findings that a required application is not ready. It may have no probe to show that."""
+        names = filter(self._is_required, self._declared)
+        prefixes = tuple(f"{APPLICATION_PREFIX}{rule} {name} " for name in names for rule in READINESS_RULES)
+        return [line for line in findings if line.startswith(prefixes)]
+
+    def end_baseline(self) -> None:
+        """Let the clients overlap their requests, as an outage is expected from now on."""
+        self._workload.backoff.is_baseline = False
+
+    def wait_for_instances(self, list_findings: Callable[[], Sequence[str]]) -> None:
+        """Wait for the application servers that the drill took down, so that the cloud ends as healthy as it began.
+
+        `status` findings that existed before the drill are not waited for.
+        """
+        if not self._declared:
+            return
+        gates = (event for event in self._log.events if event.kind == EventKind.GATE)
+        known = {line.partition(": ")[0] for event in gates for line in event.data.get("remarks") or ()}
+        start_s = max(application.start_timeout_s for application in self._declared.values())
+        began_s = self._clock.monotonic()
+        until_s = began_s + min(MAX_WAIT_S, max(MIN_WAIT_S, start_s + PROGRESS_GRACE_S))
+        while new := [
+            one for one in list_findings() if AWAITED_FINDING.match(one) and one.partition(": ")[0] not in known
+        ]:
+            if self._clock.monotonic() > until_s:
+                lines = make_printable("; ".join(new))
+                self._note(
+                    Text(
+                        f"some applications are still unhealthy after the sites rejoined: {lines}",
+                        f"各中心重新加入后仍有应用异常：{lines}",
+                    )
+                )
+                return
+            self._clock.sleep(compute_check_interval(self._clock.monotonic() - began_s))
+
+    def _is_required(self, name: str, /) -> bool:
+        application = self._declared[name]
+        return application.is_affected and application.skip_reason != EXCLUDED
+
+    def _compute_deadline(self, client: TransactionClient, down_s: float, /) -> float:
+        rto_s = self._declared[client.name].rto_s
+        return max(self._clock.monotonic() + MIN_WAIT_S, down_s + rto_s + self._resolved.hold_s)
+
+
+class RecoveryApplicationWatch(ApplicationWatch):
+    """A recovery begins whatever state the applications are in, and waits for them only briefly."""
+
+    def _is_required(self, _name: str, /) -> bool:
+        return False
+
+    def _compute_deadline(self, _client: TransactionClient, _down_s: float, /) -> float:
+        return self._clock.monotonic() + RECOVERY_WAIT_S
+
+    def _may_be_slow(self, client: TransactionClient) -> bool:
+        """A recovery does not wait for the first response."""
+        return not self._list_attempts(client) or super()._may_be_slow(client)
+
+    def _explain_exclusion(self, failure: str | None, attempts: Sequence[Attempt], /) -> Text | None:
+        # A recovery begins with the databases down, so it cannot tell whether the application worked before.
+        if failure is None and not any(one.acknowledged for one in attempts):
+            return NEVER_ANSWERED
+        return super()._explain_exclusion(failure, attempts)
 
 
 def _find_heal_start_s(events: Sequence[Event]) -> float:

@@ -10,7 +10,6 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Self
 
-from dr_drills.drills.cloud import CloudConnection
 from dr_drills.drills.target_names import require_known_site
 from dr_drills.evidence.approvals.approval import MAX_CLOCK_SKEW, Approval, read_approval, verify_signer
 from dr_drills.evidence.approvals.approvers_file import load_approvers
@@ -26,7 +25,7 @@ from dr_drills.failover.observe.evidence import OffProof, OffProofKind
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 from govcloud.times import format_time
-from topology.load import load_cloud
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 ATTESTATION_STATEMENT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
 VALIDITY_PERIOD = timedelta(hours=1)
@@ -62,9 +61,9 @@ class PowerOffAttestation:
         return found
 
 
-def sign_attestation(path: Path, site: str, who: str, key: Path, to: Path | None) -> Path:
+def sign_attestation(deployed: DeployedCloud, site: str, who: str, key: Path, to: Path | None) -> Path:
     """Sign an attestation that a site's databases are off and return its file. Raises WrongUsage, InputInvalid."""
-    cloud = load_cloud(path)
+    cloud = deployed.cloud
     require_known_site(cloud, site, cloud.name)
     attestation = PowerOffAttestation(
         cloud.name, site, who, datetime.now(UTC).isoformat(timespec="seconds"), secrets.token_hex(16)
@@ -75,17 +74,17 @@ def sign_attestation(path: Path, site: str, who: str, key: Path, to: Path | None
     return file
 
 
-def verify_attestations(connection: CloudConnection, files: Sequence[Path]) -> dict[str, OffProof]:
+def verify_attestations(deployed: DeployedCloud, files: Sequence[Path]) -> dict[str, OffProof]:
     """Verify signed power-off attestation files and return, by site, the proof that its databases are off.
 
     Raises GateRefused for a rejected attestation and InputInvalid for a malformed file.
     """
-    return dict(_verify_attestation(connection, read_approval(file), str(file)) for file in files)
+    return dict(_verify_attestation(deployed, read_approval(file), str(file)) for file in files)
 
 
-def _verify_attestation(connection: CloudConnection, signed: Approval, where: str) -> tuple[str, OffProof]:
+def _verify_attestation(deployed: DeployedCloud, signed: Approval, where: str) -> tuple[str, OffProof]:
     require_named_operator()
-    cloud = connection.cloud
+    cloud = deployed.cloud
     try:
         attestation = PowerOffAttestation.parse(signed.statement)
     except ValueError as error:
@@ -98,7 +97,7 @@ def _verify_attestation(connection: CloudConnection, signed: Approval, where: st
     _, names, keys = verify_signer(
         signed,
         attestation.who,
-        load_approvers(connection.path, cloud, connection.state_directory.folder, attestation.who),
+        load_approvers(deployed.path, cloud, deployed.home.folder, attestation.who),
     )
     require_known_site(cloud, attestation.site, cloud.name)
     age = datetime.now(UTC) - datetime.fromisoformat(attestation.signed_at)
@@ -131,3 +130,11 @@ def _verify_attestation(connection: CloudConnection, signed: Approval, where: st
         attestation.who,
         Text(f"{attestation.who} attested that the site is powered off", f"{attestation.who} 确认该中心已断电"),
     )
+
+
+def describe_witnesses(files: Sequence[Path]) -> list[dict[str, str]]:
+    """Return power-off attestations, which the caller has verified, as journal data."""
+    signed = {one: PowerOffAttestation.parse(one.statement) for one in map(read_approval, files)}
+    return [
+        {"who": said.who, "site": said.site, "signed_at": said.signed_at, **vars(one)} for one, said in signed.items()
+    ]

@@ -1,177 +1,136 @@
-"""Entry points that start a drill, resume an interrupted run, and heal leftover faults. The caller prints results."""
+"""Starts a drill under its guard rails, and heals the faults that interrupted drills left behind."""
 
 from __future__ import annotations
 
-import os
-import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cache
-from pathlib import Path
-from threading import Event as Flag
-from threading import main_thread
 
-from dr_drills.drills.active_run import ActiveRun
-from dr_drills.drills.application_scope import build_scope_facts
-from dr_drills.drills.attestation import verify_attestations
-from dr_drills.drills.cloud import CloudConnection, build_fleet, connect_to_cloud
-from dr_drills.drills.environment import EventCallback, NoteCallback
+from dr_drills.drills.active_run import (
+    ActiveRun,
+    begin_journal,
+    hold_drill_lock,
+    list_excluded_applications,
+    lock_for_new_run,
+)
+from dr_drills.drills.alert_mark import mark_drill
+from dr_drills.drills.environment import EventCallback, RunEnvironment, RunListener
+from dr_drills.drills.failover_tools import build_database_driver, build_fleet
 from dr_drills.drills.fault_environment import FaultEnvironment
 from dr_drills.drills.gates import require_executable_plan, require_injectable_faults
-from dr_drills.drills.guards.policy import require_permitted
+from dr_drills.drills.guards.policy import compute_impact, require_permitted
 from dr_drills.drills.healing import heal_run
-from dr_drills.drills.history import has_made_changes, has_run_ended, is_production_run
-from dr_drills.drills.incident_opening import build_incident_facts, describe_witnesses, note_outage
+from dr_drills.drills.history import has_made_changes, is_production_run
 from dr_drills.drills.lab_access import FindLab, LabAccess, LabCommandRunner, LabFaultInjector, OutOfBandAccess
 from dr_drills.drills.leftovers import describe_clean_command, has_leftovers
-from dr_drills.drills.planning import DrillOptions, PlannedDrill, describe_operator, plan_resolved_scenario
+from dr_drills.drills.planning import DrillOptions, PlannedRun, describe_operator
 from dr_drills.drills.remote_journals import (
     EtcdUnavailable,
     fetch_open_runs,
-    get_journal_replicas,
     load_journal_replicas,
+    require_run,
 )
-from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run_approvals import authorize_break_glass, check_resume_approvals, check_start_approvals
+from dr_drills.drills.run import DrillRun
 from dr_drills.drills.runs import (
-    RecordedRun,
-    find_run,
-    generate_run_name,
     get_drills_directory,
     list_runs,
     read_run_scenario,
-    require_current_plan,
     require_no_open_run,
 )
-from dr_drills.drills.scenarios.faults import FaultInjector
-from dr_drills.drills.window import require_open_window
+from dr_drills.drills.stop_conditions import ProductionSupervisor, watch_for_stop_request
+from dr_drills.drills.watchdog import DrillSupervisor
+from dr_drills.evidence.journal.etcd_client import build_etcd_clients
+from dr_drills.evidence.journal.failover_agents import allow_automatic_failover
 from dr_drills.evidence.journal.file import Journal
-from dr_drills.evidence.journal.replication import ReplicationTargets
+from dr_drills.failover.hosts.interfaces import PowerControl
 from dr_drills.failover.next_steps import STATUS_HINT, suggest_next_step
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.injector import build_host_fault_injector
-from govcloud.errors import WrongUsage
-from govcloud.home import StateDirectory, get_state_directory
 from govcloud.interrupts import allow_interrupts
-from govcloud.locks import hold_cloud_lock
+from govcloud.parallel import NoAnswer
+from govcloud.text import Text
 from inventories.fences import site_networks
-from inventories.hosts import HostRegistry, build_host_registry
-from inventories.loading import LoadedInventory, open_inventory_for_hosts
-from playbooks.controller.connections import connect_hosts
-from stacks.rollout.recovery_lock import RECOVER_COMMAND
-from stacks.store.sharing import hold_shared_state_for_recovery
-from topology.addressing.ledger import load_address_plan
-from topology.load import load_cloud
+from inventories.fleet import Fleet
+from playbooks.controller.deployed_cloud import DeployedCloud
+from topology.derived.applications import list_applications
+from topology.derived.rehearsals import add_dependents
 
 
 @contextmanager
-def hold_drill_lock(state_directory: StateDirectory, command: str, note: NoteCallback) -> Iterator[Path]:
-    """Hold the cloud's lock, which deployments take too, and yield the directory of the cloud's drill runs.
+def start_drill(planned: PlannedRun, options: DrillOptions) -> Iterator[ActiveDrill]:
+    """Check a drill's preconditions, take the drill lock, create the journal, and yield the drill, ready to execute.
 
-    The lock is taken locally and in the state backend. An unreachable state backend does not block the drill, because
-    the backend may be at the lost site. If a recovery on another machine takes the lock over, the run is interrupted.
+    Raises GateRefused if a precondition fails, for example a stale plan, a missing approval or a closed time window.
     """
-
-    def interrupt() -> None:
-        if not command.startswith(RECOVER_COMMAND):
-            signal.pthread_kill(main_thread().ident or 0, signal.SIGTERM)
-
-    state_directory.make()
-    (folder := get_drills_directory(state_directory)).mkdir(mode=0o700, exist_ok=True)
-    with (
-        hold_cloud_lock(state_directory.lock, command),
-        hold_shared_state_for_recovery(state_directory, command, note, Flag(), interrupt),
-    ):
-        yield folder
-
-
-@contextmanager
-def start_run(
-    planned: PlannedDrill, options: DrillOptions, note: NoteCallback, *, is_incident: bool = False
-) -> Iterator[ActiveRun]:
-    """Check a drill's preconditions, take the drill lock, create the journal, and yield the run, ready to execute.
-
-    With `is_incident`, the plan recovers from a real failure and gets an incident report. Raises GateRefused if a
-    precondition fails, for example a stale plan, a missing approval or a closed time window.
-    """
-    seen_down = note_outage(planned) if is_incident else {}  # first, because an approval may still be missing
-    scope = build_scope_facts(planned, options.excluded_applications)
+    facts = build_scope_facts(planned, options.excluded_applications)
     require_injectable_faults(planned)
     require_executable_plan(planned, options.plan)
-    check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
-    require_open_window(options.window)
-    connection, name = planned.connection, planned.resolved.scenario.scenario
-    is_recovery, is_production = (
-        planned.resolved.scenario.is_recovery,
-        planned.environment is FaultEnvironment.PRODUCTION,
-    )
-    if is_production:  # A lab of the same name says nothing about the power state of this cloud's servers.
-        connection.lab = None
-    command = RECOVER_COMMAND if is_incident else f"govcloud drill run {name}"
-    with hold_drill_lock(connection.state_directory, command, note) as folder:
-        # Taking the lock downloads the shared state, in which a deployment may have removed a signer.
-        approvals = check_start_approvals(planned, options.approval, allow_data_loss=options.allow_data_loss)
-        connection.attestations = verify_attestations(connection, options.attestation_files)
-        require_no_open_run(folder, for_recovery=is_recovery)
-        ends_at = None if is_recovery else require_permitted(planned, production=is_production).ends_at
-        run, facts = generate_run_name(name), planned.build_facts() | scope
-        facts["witnesses"] = describe_witnesses(options.attestation_files)
-        if is_incident:
-            facts["incident"] = build_incident_facts(planned, seen_down)
-        # Defer signals, so that a started run always ends cleanly. Interruptible sections enable them again.
-        with (
-            allow_interrupts(0),
-            Journal.begin(folder / run, run, facts, targets=get_journal_replicas(connection)) as journal,
-        ):
-            yield ActiveRun(connection, planned.resolved, journal, approvals, ends_at)
+    with lock_for_new_run(planned, options, f"govcloud drill run {planned.resolved.scenario.scenario}") as approvals:
+        require_no_open_run(get_drills_directory(planned.deployed.home))
+        ends_at = require_permitted(planned, production=planned.environment is FaultEnvironment.PRODUCTION)
+        with begin_journal(planned, options, facts) as journal:
+            yield ActiveDrill(planned.tools, planned.resolved, journal, approvals, ends_at)
 
 
-@contextmanager
-def resume_run(
-    path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: NoteCallback, *, for_recovery: bool = False
-) -> Iterator[ActiveRun]:
-    """Reopen a drill or recovery whose govcloud process died, and yield it so that it can continue.
+def build_scope_facts(planned: PlannedRun, excluded: Collection[str]) -> dict[str, list[str]]:
+    """Return the `run-began` fields that list the affected and the excluded applications. Raises WrongUsage."""
+    cloud = planned.deployed.cloud
+    # A drill without faults, such as a switchover, still interrupts the users of the databases that it moves.
+    moved = add_dependents(cloud, {"service": {step.service for step in planned.steps}})["service"]
+    affected = set(moved).union(*compute_impact(planned).values())
+    return {
+        "excluded_applications": list_excluded_applications(planned.deployed, excluded),
+        "affected_applications": sorted(affected & {one.name for one in list_applications(cloud)}),
+    }
 
-    Actions with an unknown outcome are not blindly repeated. With `for_recovery`, which `govcloud recover` sets, drill
-    windows, blackouts and the stop switch do not apply.
+
+@dataclass(frozen=True)
+class ActiveDrill(ActiveRun):
+    """A drill that is ready to execute.
+
+    `ends_at` is the deadline for undoing its faults: the end of the drill window or the start of a blackout. Only if
+    `is_stoppable` can `govcloud drill stop` stop it, and do its alerts get a drill label.
     """
-    connection = connect_to_cloud(path, find_lab, note)
-    command = RECOVER_COMMAND if for_recovery else "govcloud drill resume"
-    with hold_drill_lock(connection.state_directory, command, note) as folder:
-        replicas, etcd_unavailable = get_journal_replicas(connection), None
-        if options.break_glass:
-            authorize_break_glass(connection, folder, name, options.signature_files)
-        else:
-            etcd_unavailable = fetch_open_runs(replicas, folder, name, note)
-        recorded = _require_run(folder, name, etcd_unavailable)
-        resolved = read_run_scenario(recorded)
-        require_current_plan(recorded, connection.digest, options.plan)
-        approvals = check_resume_approvals(connection, recorded, options.approval)
-        connection.attestations = verify_attestations(connection, options.attestation_files)
-        if is_production_run(recorded.events):
-            connection.lab = None
-        ends_at = None if for_recovery else _require_permitted_to_resume(connection, recorded, resolved)
-        facts = {**describe_operator(), "witnesses": describe_witnesses(options.attestation_files)}
-        with allow_interrupts(0), Journal.resume(recorded.folder, facts, targets=replicas) as journal:
-            yield ActiveRun(connection, resolved, journal, approvals, ends_at, is_stoppable=not for_recovery)
 
+    ends_at: datetime | None = None
+    is_stoppable: bool = True
 
-def _require_permitted_to_resume(
-    connection: CloudConnection, recorded: RecordedRun, resolved: ResolvedScenario
-) -> datetime | None:
-    """Check again that a resumed drill is permitted, if it has not changed anything yet.
+    def _run(self, listener: RunListener) -> str:
+        if self.resolved.scenario.recovery.is_unattended:
+            self._release_agents()
+        environment = self._build_environment(listener)
+        with ExitStack() as lifetime:
+            if self.is_stoppable:
+                environment = self._add_guard_rails(environment, lifetime)
+            return DrillRun(self.resolved, environment, self.journal, self.approvals).run()
 
-    Returns the deadline for undoing its faults, or None if there is none.
-    """
-    if resolved.scenario.is_recovery or has_made_changes(recorded.events) or has_run_ended(recorded.events):
-        return None
-    planned = plan_resolved_scenario(connection, connection.observer.observe_until_settled(), resolved)
-    is_production = is_production_run(recorded.events)
-    if is_production:
-        require_injectable_faults(planned)
-    return require_permitted(planned, production=is_production).ends_at
+    def _release_agents(self) -> None:
+        """Let the failover agents act despite the drill lock. A cloud without etcd has neither."""
+        for etcd in build_etcd_clients(self.tools.deployed.fleet, self.tools.credentials)[:1]:
+            try:
+                allow_automatic_failover(etcd)
+            except NoAnswer:
+                if not has_made_changes(self.journal.events):  # A resumed drill must heal even without a quorum.
+                    raise
+
+    def _add_guard_rails(self, environment: RunEnvironment, lifetime: ExitStack) -> RunEnvironment:
+        """Return the environment with the drill's stop conditions and, on production, its fault injector."""
+        tools, deployed, name = self.tools, self.tools.deployed, self.journal.folder.name
+        has_faults = is_production_run(self.journal.events) and bool(self.resolved.faults)
+        stop_request = lifetime.enter_context(watch_for_stop_request(tools, name, must_be_readable=has_faults))
+        lifetime.enter_context(mark_drill(tools.ssh, self._list_monitors(), name, deployed.note))
+        if not has_faults:
+            return replace(environment, supervisor=DrillSupervisor([stop_request]))
+        injector = lifetime.enter_context(build_host_fault_injector(deployed.inventory))
+        power = MaskedPowerControl(tools.power, deployed.fleet, injector.is_api_unreachable)
+        return replace(
+            environment,
+            injector=injector,
+            driver=build_database_driver(tools, deployed.note, power),
+            supervisor=ProductionSupervisor([stop_request], tools, self.resolved, injector, self.ends_at),
+        )
 
 
 @dataclass(frozen=True)
@@ -186,75 +145,71 @@ class HealResult:
     etcd_unavailable: EtcdUnavailable | None
 
 
-def heal_runs(path: Path, name: str, find_lab: FindLab, on_event: EventCallback, note: NoteCallback) -> HealResult:
+def heal_runs(deployed: DeployedCloud, name: str, find_lab: FindLab, on_event: EventCallback) -> HealResult:
     """Undo the injected faults of the named drill run, or of all unfinished runs, and mark those runs as ended.
 
     Faults are undone with the fault injector that injected them. In a lab, this needs no network access or credentials.
     """
-    cloud = load_cloud(path)
-    hosts = build_host_registry(cloud, load_address_plan(cloud, path))
-    replicas, lab = load_journal_replicas(path, hosts, note), find_lab(cloud)
-    inventory = cache(lambda: open_inventory_for_hosts(hosts, path, os.environ, note))
-    with (
-        hold_drill_lock(get_state_directory(cloud.name, os.environ), "govcloud drill heal", note) as folder,
-        ExitStack() as sessions,
-    ):
-        host_injector = cache(lambda: sessions.enter_context(build_host_fault_injector(inventory())))
+    note = deployed.note
+    replicas, lab = load_journal_replicas(deployed.path, deployed.registry, deployed.note), find_lab(deployed.cloud)
+    with hold_drill_lock(deployed.home, "govcloud drill heal", note) as folder, ExitStack() as sessions:
+        host_injector = cache(lambda: sessions.enter_context(build_host_fault_injector(deployed.inventory)))
         etcd_unavailable = fetch_open_runs(replicas, folder, name, note)
         chosen = (
-            [_require_run(folder, name, etcd_unavailable)]
-            if name
-            else [run for run in list_runs(folder) if run.is_open]
+            [require_run(folder, name, etcd_unavailable)] if name else [run for run in list_runs(folder) if run.is_open]
         )
         remaining: set[ActiveFault] = set()
         for run in chosen:
             run_lab = None if is_production_run(run.events) else lab
             has_host_faults = is_production_run(run.events) and read_run_scenario(run).faults
             injector = host_injector() if has_host_faults else LabFaultInjector(run_lab)
-            out_of_band = _build_out_of_band(hosts, run_lab, inventory, note)
-            remaining.update(_heal_one_run(run, out_of_band, injector, replicas, on_event, note))
+            out_of_band = _build_out_of_band(deployed, run_lab)
+            with allow_interrupts(0), Journal.resume(run.folder, describe_operator(), targets=replicas) as journal:
+                remaining.update(heal_run(journal, injector, out_of_band, read_run_scenario(run), on_event))
+                if (advice := suggest_next_step(journal.events)) != STATUS_HINT:
+                    note(advice)
             if has_leftovers(run.folder):
-                note(describe_clean_command(path, run.name))
+                note(describe_clean_command(deployed.path, run.name))
         remaining |= LabFaultInjector(lab).in_force()
-        if lab is None and cloud.rehearsals is not None and not chosen:
+        if lab is None and deployed.cloud.rehearsals is not None and not chosen:
             remaining |= host_injector().in_force()
     return HealResult(tuple(run.name for run in chosen), tuple(sorted(remaining)), None if chosen else etcd_unavailable)
 
 
-def _build_out_of_band(
-    hosts: HostRegistry, lab: LabAccess | None, inventory: Callable[[], LoadedInventory], note: NoteCallback
-) -> OutOfBandAccess:
+def _build_out_of_band(deployed: DeployedCloud, lab: LabAccess | None) -> OutOfBandAccess:
+    """The hosts are taken from the topology alone, because healing a lab must not need the passphrase."""
     return OutOfBandAccess(
-        build_fleet(hosts),
-        site_networks(hosts),
+        build_fleet(deployed.registry),
+        site_networks(deployed.registry),
         lab,
-        lambda: LabCommandRunner(lab.injector) if lab else connect_hosts(inventory()),
-        note,
+        lambda: LabCommandRunner(lab.injector) if lab else deployed.hosts,
+        deployed.note,
     )
 
 
-def _heal_one_run(
-    run: RecordedRun,
-    out_of_band: OutOfBandAccess,
-    injector: FaultInjector,
-    replicas: ReplicationTargets,
-    on_event: EventCallback,
-    note: NoteCallback,
-) -> tuple[ActiveFault, ...]:
-    with allow_interrupts(0), Journal.resume(run.folder, describe_operator(), targets=replicas) as journal:
-        resolved = read_run_scenario(run)
-        remaining = heal_run(journal, injector, out_of_band, resolved, on_event)
-        if (advice := suggest_next_step(journal.events)) != STATUS_HINT:
-            note(advice)
-    return remaining
+class MaskedPowerControl:
+    """Power control that fails for a site whose OpenStack API would be unreachable if the drill's fault were real."""
 
+    def __init__(self, power: PowerControl, fleet: Fleet, is_api_unreachable: Callable[[str], bool]) -> None:
+        self._power, self._is_api_unreachable = power, is_api_unreachable
+        self._sites = {host.name: host.site for host in fleet.hosts}
 
-def _require_run(folder: Path, name: str, etcd_unavailable: EtcdUnavailable | None) -> RecordedRun:
-    """Return the named drill run, or the newest unfinished one. Raises WrongUsage if there is none on this machine.
+    def off(self, host: str) -> bool:
+        return self._require_api(host).off(host)
 
-    If etcd also had no quorum, raises the etcd error instead, because another machine may have the run.
-    """
-    try:
-        return find_run(folder, name)
-    except WrongUsage as error:
-        raise (etcd_unavailable.build_error() if etcd_unavailable else error) from error
+    def shut_off(self, host: str) -> bool:
+        return self._require_api(host).shut_off(host)
+
+    def start(self, host: str) -> None:
+        self._require_api(host).start(host)
+
+    def _require_api(self, host: str) -> PowerControl:
+        if self._is_api_unreachable(site := self._sites[host]):
+            raise NoAnswer(
+                Text(
+                    f"the OpenStack API of {site} is treated as unreachable, because this drill simulates its failure",
+                    f"本次演练模拟 {site} 失效，其 OpenStack API 视为不可达",
+                ),
+                code="site-api-masked",
+            )
+        return self._power

@@ -6,8 +6,8 @@ import os
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 
-from dr_drills.drills.cloud import CloudConnection
-from dr_drills.drills.lab_access import LabSiteInfo, build_no_lab_error
+from dr_drills.drills.failover_tools import FailoverTools
+from dr_drills.drills.lab_access import LabAccess, LabSiteInfo, build_no_lab_error
 from dr_drills.drills.resolution import ResolvedScenario
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text, abbreviate_names
@@ -49,12 +49,12 @@ def read_requested_environment() -> FaultEnvironment | None:
     return FaultEnvironment(value) if value else None
 
 
-def choose_environment(connection: CloudConnection) -> FaultEnvironment:
+def choose_environment(lab: LabAccess | None) -> FaultEnvironment:
     """Return LAB if this machine runs the cloud's lab and clouds.yaml points to no other cloud, else PRODUCTION."""
-    if connection.lab is None:
+    if lab is None:
         return FaultEnvironment.PRODUCTION
     try:
-        is_foreign = any(find_non_lab_auth_url(site) for site in connection.lab.sites())
+        is_foreign = any(find_non_lab_auth_url(site) for site in lab.sites())
     except InputInvalid:  # A recovery needs no clouds.yaml, and a drill with faults reports the mistake later.
         is_foreign = False
     return FaultEnvironment.PRODUCTION if is_foreign else FaultEnvironment.LAB
@@ -85,15 +85,14 @@ def find_lab_only_refusal(cloud: Cloud, resolved: ResolvedScenario) -> GateRefus
     return GateRefused(obstacle.reason, code="lab-required", where=resolved.scenario.scenario, fix=obstacle.fix)
 
 
-def find_production_refusal(connection: CloudConnection, resolved: ResolvedScenario) -> GateRefused | None:
+def find_production_refusal(tools: FailoverTools, resolved: ResolvedScenario) -> GateRefused | None:
     """Return the error that forbids injecting a scenario's faults into this production cloud, or None if allowed."""
     if not resolved.faults:
         return None
-    if connection.cloud.rehearsals is not None and read_requested_environment() is not FaultEnvironment.LAB:
-        return find_lab_only_refusal(connection.cloud, resolved) or _find_unwatched_databases(
-            connection.cloud, resolved
-        )
-    for site in connection.lab.sites() if connection.lab else ():
+    cloud = tools.deployed.cloud
+    if cloud.rehearsals is not None and read_requested_environment() is not FaultEnvironment.LAB:
+        return find_lab_only_refusal(cloud, resolved) or _find_unwatched_databases(cloud, resolved)
+    for site in tools.lab.sites() if tools.lab else ():
         if url := find_non_lab_auth_url(site):
             return GateRefused(
                 Text(
@@ -107,7 +106,7 @@ def find_production_refusal(connection: CloudConnection, resolved: ResolvedScena
                     "请将 OS_CLIENT_CONFIG_FILE 设为实验环境的 clouds.yaml",
                 ),
             )
-    return find_lab_only_refusal(connection.cloud, resolved) or build_no_lab_error(resolved.faults[0].id)
+    return find_lab_only_refusal(cloud, resolved) or build_no_lab_error(resolved.faults[0].id)
 
 
 def _find_unwatched_databases(cloud: Cloud, resolved: ResolvedScenario) -> GateRefused | None:

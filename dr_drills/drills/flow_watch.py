@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from threading import Event, Thread
 from typing import Any
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.failover.hosts.flow_actions import run_flow_action
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
@@ -24,8 +24,8 @@ SAMPLE_INTERVAL_S, SAMPLE_TIMEOUT_S, MAX_CATCH_UP_WAIT_S = 2.0, 3.0, 300.0
 class FlowWatch:
     """Monitors the data flows whose source or target is in one of the database services that a drill tests."""
 
-    def __init__(self, connection: CloudConnection, services: Collection[str]) -> None:
-        cloud, self._connection = connection.cloud, connection
+    def __init__(self, tools: FailoverTools, services: Collection[str]) -> None:
+        cloud, self._tools = tools.deployed.cloud, tools
         flows = (flow for service in services for flow in list_service_flows(cloud, service))
         self._limits = {flow.name: flow.max_lag_s for flow in flows if flow.name in cloud.data_flows}
         self._current_at: dict[str, float] = {}
@@ -58,7 +58,7 @@ class FlowWatch:
 
     def measure(self) -> dict[str, Any]:
         """Compare each flow's rows, and return the entry `flows` of the drill's measurements."""
-        fleet, ssh = self._connection.fleet, self._connection.hosts
+        fleet, ssh = self._tools.deployed.fleet, self._tools.ssh
         flows = [
             {"name": name, "peak_lag_s": self._peak_lag_s.get(name), "max_lag_s": limit}
             | (run_flow_action(fleet, ssh, name, "compare") if ssh else {"problem": "not-running"})
@@ -73,8 +73,8 @@ class FlowWatch:
 
     def _take_sample(self) -> list[DataFlowView]:
         """Update each flow's peak lag. It is an upper bound: the lag counts as growing until a host reports less."""
-        fleet, began = Fleet(self._connection.fleet.running(Component.FLOW_AGENT)), time.monotonic()
-        client = ProbeClient(self._connection.credentials, SAMPLE_TIMEOUT_S)
+        fleet, began = Fleet(self._tools.deployed.fleet.running(Component.FLOW_AGENT)), time.monotonic()
+        client = ProbeClient(self._tools.credentials, SAMPLE_TIMEOUT_S)
         readings = probe_fleet(fleet, client, SAMPLE_TIMEOUT_S, readers=(read_host,))
         views = [view for view in list_flow_views(fleet, readings) if view.name in self._limits]
         for view in views:

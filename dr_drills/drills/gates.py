@@ -1,12 +1,12 @@
-"""Checks that refuse to start a drill: a stale or impossible plan, faults outside a lab, or an unhealthy cloud."""
+"""Checks that refuse to start a run: a stale or impossible plan, faults outside a lab, or an unhealthy cloud."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dr_drills.drills.cloud import build_database_driver
+from dr_drills.drills.failover_tools import build_database_driver
 from dr_drills.drills.fault_environment import FaultEnvironment, find_production_refusal, read_auth_url
-from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.planning import PlannedRun
 from dr_drills.drills.scenarios.faults import FaultInjector
 from govcloud.errors import GateRefused
 from govcloud.text import Text
@@ -16,8 +16,8 @@ from topology.derived.timings import has_fast_failover
 MAX_FINDINGS_SHOWN = 5
 
 
-def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
-    """Raise GateRefused if the drill's plan cannot be executed, or if its hash differs from `digest` (--plan)."""
+def require_executable_plan(planned: PlannedRun, digest: str) -> None:
+    """Raise GateRefused if a run's plan cannot be executed, or if its hash differs from `digest` (--plan)."""
     if digest and digest != planned.digest:
         raise GateRefused(
             Text(
@@ -28,17 +28,11 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
             where=planned.digest,
             fix=Text("review the current plan: govcloud drill plan", "请查看当前计划：govcloud drill plan"),
         )
-    if planned.resolved.scenario.is_recovery and not planned.steps:
-        raise GateRefused(
-            Text("there is nothing to recover", "没有需要恢复的内容"),
-            code="nothing-to-recover",
-            where=planned.connection.cloud.name,
-        )
     _require_failover_agents(planned)
     _check_step_requirements(planned)
     for predicted in planned.steps:
         if predicted.refused:
-            step, why, status = predicted.step.id, predicted.refused.unmet, f"govcloud status {planned.connection.path}"
+            step, why, status = predicted.step.id, predicted.refused.unmet, f"govcloud status {planned.deployed.path}"
             raise GateRefused(
                 Text(f"step {step} would be refused: {why.en}", f"步骤 {step} 将被拒绝：{why.zh}"),
                 code="step-guard-unmet",
@@ -50,14 +44,14 @@ def require_executable_plan(planned: PlannedDrill, digest: str) -> None:
             )
 
 
-def _check_step_requirements(planned: PlannedDrill) -> None:
+def _check_step_requirements(planned: PlannedRun) -> None:
     for service in dict.fromkeys(predicted.service for predicted in planned.steps):
         steps = [predicted.step for predicted in planned.steps if predicted.service == service]
-        build_database_driver(planned.connection).check_requirements(service, steps)
+        build_database_driver(planned.tools).check_requirements(service, steps)
 
 
-def _require_failover_agents(planned: PlannedDrill) -> None:
-    cloud, resolved = planned.connection.cloud, planned.resolved
+def _require_failover_agents(planned: PlannedRun) -> None:
+    cloud, resolved = planned.deployed.cloud, planned.resolved
     if resolved.scenario.tests_stall_watch:
         for name in resolved.services:
             if cloud.services[name].sync != "city" or not cloud.services[name].volume_gb:
@@ -88,15 +82,15 @@ def _require_failover_agents(planned: PlannedDrill) -> None:
         )
 
 
-def require_injectable_faults(planned: PlannedDrill) -> None:
+def require_injectable_faults(planned: PlannedRun) -> None:
     """Raise GateRefused if the drill's faults need a lab and the cloud is not one."""
     if not planned.resolved.faults:
         return
     if planned.environment is FaultEnvironment.PRODUCTION:
-        if refusal := find_production_refusal(planned.connection, planned.resolved):
+        if refusal := find_production_refusal(planned.tools, planned.resolved):
             raise refusal
         return
-    for site in planned.connection.cloud.sites.values():
+    for site in planned.deployed.cloud.sites.values():
         if read_auth_url(site.openstack):
             load_region(site.openstack)  # report incomplete credentials now, not when a fence needs Nova
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dr_drills.drills.application_selection import select_applications, select_no_applications
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.runs import RecordedRun, read_run_scenario
 from dr_drills.drills.workload import CloudWorkload, Workload
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
@@ -60,14 +60,15 @@ def delete_rows_and_objects(workload: Workload, folder: Path, note: Callable[[Te
             (folder / CLEANED_FILE).touch(0o600)
 
 
-def clean_run(connection: CloudConnection, run: RecordedRun, note: Callable[[Text], None]) -> RunLeftovers:
+def clean_run(tools: FailoverTools, run: RecordedRun) -> RunLeftovers:
     """Delete the test data of a run that has ended, with the topology's current probes. Return what remains.
 
     It takes no drill lock, because that would block a real recovery.
     """
+    note = tools.deployed.note
     if _may_have_rows(run.folder):
-        delete_rows_and_objects(CloudWorkload(connection, run.name, read_run_scenario(run).services), run.folder, note)
-    workload = select_applications(connection, connection.cloud.services, run.folder, note).workload
+        delete_rows_and_objects(CloudWorkload(tools, run.name, read_run_scenario(run).services), run.folder, note)
+    workload = select_applications(tools, tools.deployed.cloud.services, run.folder, note).workload
     workload.delete_leftovers()
     return RunLeftovers(run.name, _may_have_rows(run.folder), workload.list_remaining())
 

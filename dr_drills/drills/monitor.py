@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Protocol
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.failover.detection.probes import CONNECT_TIMEOUT_S, build_site_observers
 from dr_drills.failover.detection.site_loss import ObserverReport
 from dr_drills.failover.detection.watch import SiteMonitor
@@ -69,22 +69,22 @@ def list_platform_findings(lines: Iterable[str]) -> list[str]:
 class ProbingMonitor:
     """Checks the health and site reachability of a deployed cloud with real probes. Implements `CloudMonitor`."""
 
-    def __init__(self, connection: CloudConnection) -> None:
-        self._connection = connection
+    def __init__(self, tools: FailoverTools) -> None:
+        self._tools = tools
 
     def list_findings(self) -> tuple[str, ...]:
-        connection = self._connection
-        budget = uniform_budget(connection.cloud.sites, HEALTH_CHECK_TIMEOUT_S)
-        report = check_health(connection.cloud, connection.variables, connection.credentials, budget)
-        return describe_findings(report.findings, connection.cloud, connection.fleet)
+        deployed, credentials = self._tools.deployed, self._tools.credentials
+        budget = uniform_budget(deployed.cloud.sites, HEALTH_CHECK_TIMEOUT_S)
+        report = check_health(deployed.cloud, deployed.inventory.inventory.variables, credentials, budget)
+        return describe_findings(report.findings, deployed.cloud, deployed.fleet)
 
     @contextmanager
     def observe_sites(self, sites: Sequence[str]) -> Iterator[SiteMonitor]:
         """Probe the sites, then refresh the cluster states without waiting for the sites found unreachable."""
-        connection = self._connection
+        tools = self._tools
         observers = (
             build_site_observers(
-                connection.fleet, sites, ProbeClient(connection.credentials, CONNECT_TIMEOUT_S), connection.hosts
+                tools.deployed.fleet, sites, ProbeClient(tools.credentials, CONNECT_TIMEOUT_S), tools.ssh
             )
             if sites
             else ()
@@ -93,11 +93,11 @@ class ProbingMonitor:
             yield monitor
         if sites:
             self._skip_sites(monitor.is_unreachable)
-            connection.observer.observe_all()
+            tools.observer.observe_all()
             self._skip_sites(lambda _: False)
 
     def _skip_sites(self, is_unreachable: Callable[[str], bool]) -> None:
         """Make the database poller and the fencer skip unreachable sites instead of waiting for them."""
-        self._connection.observer.is_site_unreachable = is_unreachable
-        if self._connection.fencer:
-            self._connection.fencer.is_site_unreachable = is_unreachable
+        self._tools.observer.is_site_unreachable = is_unreachable
+        if self._tools.fencer:
+            self._tools.fencer.is_site_unreachable = is_unreachable

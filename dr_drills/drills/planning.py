@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
+from dr_drills.drills.failover_tools import FailoverTools, build_failover_tools
 from dr_drills.drills.fault_environment import (
     FaultEnvironment,
     choose_environment,
@@ -33,7 +33,7 @@ from dr_drills.evidence.report.site_map import describe_sites_and_links
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from govcloud.times import name_time_zone
-from topology.load import load_cloud
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.model import Cloud
 from topology.planning.cluster_state import ClusterState
 from topology.planning.recovery import find_primary_site
@@ -59,14 +59,14 @@ class DrillOptions:
 
 
 @dataclass(frozen=True)
-class PlannedDrill:
-    """A drill that is planned and ready to start. `digest` is the hash of its plan, which a second person approves.
+class PlannedRun:
+    """A drill or recovery that is ready to start. `digest` is the hash of its plan, which a second person approves.
 
     `approvers_sha256` is the hash of the list of approvers if a supervising organization signed that list, else "".
     `stated_loss` is the possible loss as `recover` shows it to the approver.
     """
 
-    connection: CloudConnection
+    tools: FailoverTools
     resolved: ResolvedScenario
     steps: tuple[PredictedStep, ...]
     digest: str
@@ -76,12 +76,16 @@ class PlannedDrill:
     stated_loss: Mapping[str, Any] | None = None
 
     @property
+    def deployed(self) -> DeployedCloud:
+        return self.tools.deployed
+
+    @property
     def content(self) -> dict[str, Any]:
         """The JSON values that hash to `digest`."""
         steps = [predicted.document() for predicted in self.steps]
-        return build_plan_content(self.resolved, steps, self.connection.digest, self.approvers_sha256, self.stated_loss)
+        return build_plan_content(self.resolved, steps, self.deployed.digest, self.approvers_sha256, self.stated_loss)
 
-    def with_stated_loss(self, stated_loss: Mapping[str, Any]) -> PlannedDrill:
+    def with_stated_loss(self, stated_loss: Mapping[str, Any]) -> PlannedRun:
         """Return this plan with a digest that also covers a statement of its possible loss."""
         stated = replace(self, stated_loss=stated_loss)
         return replace(stated, digest=hash_plan(stated.content))
@@ -92,11 +96,11 @@ class PlannedDrill:
 
     @cached_property
     def environment(self) -> FaultEnvironment:
-        return choose_environment(self.connection)
+        return choose_environment(self.tools.lab)
 
     def describe_environment(self) -> dict[str, Any]:
         """Return where the drill runs and what it does not test, as JSON values."""
-        untested = list_untested(self.connection.cloud, self.resolved, self.environment)
+        untested = list_untested(self.deployed.cloud, self.resolved, self.environment)
         untested += describe_spared_primaries(self.resolved, self.primary_sites)
         return {"environment": str(self.environment), "not_tested": [text._asdict() for text in untested]}
 
@@ -107,8 +111,8 @@ class PlannedDrill:
     def build_facts(self) -> dict[str, Any]:
         """Return the data for `run-began`, the journal's first event: the scenario, plan, hashes and operator."""
         return {
-            **build_run_facts(self.connection.cloud, self.resolved, self.steps),
-            "topology_sha256": self.connection.digest,
+            **build_run_facts(self.deployed.cloud, self.resolved, self.steps),
+            "topology_sha256": self.deployed.digest,
             "plan_sha256": self.digest,
             "approvers_sha256": self.approvers_sha256,
             "primaries": {"site": dict(self.primary_sites), "host": dict(self.primary_hosts)},
@@ -120,13 +124,13 @@ class PlannedDrill:
 
 
 def resolve_drill_name(
-    path: Path, name: str, level: DrillLevel | None, given: Mapping[str, str]
+    cloud: Cloud, name: str, level: DrillLevel | None, given: Mapping[str, str]
 ) -> tuple[str, DrillLevel, dict[str, str]]:
     """Return the scenario, level and targets for `name`, which names a scenario or a drill declared in the topology.
 
     A declared drill supplies the defaults for the level and for target options that were not given.
     """
-    drills = {} if is_scenario(name) else load_cloud(path).drills
+    drills = {} if is_scenario(name) else cloud.drills
     if name not in drills:
         find_scenario_file(name, drills)
         return name, level or "full", dict(given)
@@ -135,36 +139,32 @@ def resolve_drill_name(
     return drill.scenario, level or drill.level, {key: value or declared.get(key) or "" for key, value in given.items()}
 
 
-def plan_drill(
-    path: Path, name: str, options: DrillOptions, find_lab: FindLab, note: Callable[[Text], None]
-) -> PlannedDrill:
+def plan_drill(deployed: DeployedCloud, name: str, options: DrillOptions, find_lab: FindLab) -> PlannedRun:
     """Plan a drill without changing anything. Raises WrongUsage, InputInvalid, GateRefused."""
     scenario = load_named_scenario(name)
     _require_supported_level(scenario, options.level)
-    connection = connect_to_cloud(path, find_lab, note)
-    states = connection.observer.observe_until_settled()
-    machines = tuple(host.name for host in connection.fleet.hosts)
+    tools = build_failover_tools(deployed, find_lab)
+    states = tools.observer.observe_until_settled()
+    machines = tuple(host.name for host in deployed.fleet.hosts)
     context = ResolutionContext(
-        connection.cloud, states, connection.map_database_hosts(), TargetSelection(**options.targets), machines
+        deployed.cloud, states, tools.map_database_hosts(), TargetSelection(**options.targets), machines
     )
-    return plan_resolved_scenario(connection, states, resolve_scenario(scenario, context, options.level))
+    return plan_resolved_scenario(tools, states, resolve_scenario(scenario, context, options.level))
 
 
 def plan_resolved_scenario(
-    connection: CloudConnection, states: Mapping[str, ClusterState], resolved: ResolvedScenario
-) -> PlannedDrill:
+    tools: FailoverTools, states: Mapping[str, ClusterState], resolved: ResolvedScenario
+) -> PlannedRun:
     """Predict a scenario's steps from the observed cluster states, and return them with the hash of the plan."""
-    measured_s = {
-        rule: duration.seconds
-        for rule, duration in collect_step_durations(read_drill_reports(connection.state_directory)).items()
-    }
+    deployed = tools.deployed
+    measured_s = {rule: one.seconds for rule, one in collect_step_durations(read_drill_reports(deployed.home)).items()}
     steps = predict_steps(resolved, states, measured_s)
-    approvers = get_signed_approvers_digest(connection.path, connection.cloud, connection.state_directory.folder)
+    approvers = get_signed_approvers_digest(deployed.path, deployed.cloud, deployed.home.folder)
     documents = [predicted.document() for predicted in steps]
-    digest = hash_plan(build_plan_content(resolved, documents, connection.digest, approvers))
-    sites = {name: site for name, one in states.items() if (site := find_primary_site(one)) in connection.cloud.sites}
+    digest = hash_plan(build_plan_content(resolved, documents, deployed.digest, approvers))
+    sites = {name: site for name, one in states.items() if (site := find_primary_site(one)) in deployed.cloud.sites}
     hosts = {name: one.holder_host for name, one in states.items() if sites.get(name) == one.holder}
-    return PlannedDrill(connection, resolved, steps, digest, approvers, sites, hosts)
+    return PlannedRun(tools, resolved, steps, digest, approvers, sites, hosts)
 
 
 def describe_operator() -> dict[str, str]:

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import CloudConnection, build_fleet
+from dr_drills.drills.failover_tools import FailoverTools, build_fleet
+from dr_drills.drills.runs import RecordedRun, find_run
 from dr_drills.evidence.journal.break_glass import list_unfinished_runs_without_quorum
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import read_etcd_head
@@ -22,22 +23,21 @@ from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.home import get_state_directory, get_state_root, list_local_clouds
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from inventories.hosts import HostRegistry, build_host_registry
+from inventories.hosts import HostRegistry
 from inventories.loading import use_topology_routes
 from inventories.operator_credentials import issue_operator_credentials
-from topology.addressing.ledger import load_address_plan
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.service_kind import list_leased_databases
 from topology.derived.timings import has_fast_failover
-from topology.model import Cloud
 
 NoteCallback = Callable[[Text], None]
 
 
-def get_journal_replicas(connection: CloudConnection) -> ReplicationTargets:
+def get_journal_replicas(tools: FailoverTools) -> ReplicationTargets:
     """Return the remote locations to which a cloud's run journals are replicated."""
     return ReplicationTargets.from_clusters(
-        build_etcd_clients(connection.fleet, connection.credentials),
-        list_head_archives(connection.cloud, connection.state_directory),
+        build_etcd_clients(tools.deployed.fleet, tools.credentials),
+        list_head_archives(tools.deployed.cloud, tools.deployed.home),
     )
 
 
@@ -58,17 +58,16 @@ def load_journal_replicas(path: Path, hosts: HostRegistry, note: NoteCallback) -
         return ReplicationTargets.from_clusters((), places)
 
 
-def fetch_failovers(cloud: Cloud, path: Path, note: NoteCallback) -> list[dict[str, Any]] | None:
+def fetch_failovers(deployed: DeployedCloud) -> list[dict[str, Any]] | None:
     """Return the automatic failovers that etcd has recorded, or None with a note if they cannot be read."""
+    cloud, note = deployed.cloud, deployed.note
     if not any(has_fast_failover(cloud, name) for name in list_leased_databases(cloud)):
         return []
     try:
-        keys = issue_operator_credentials(get_state_directory(cloud.name, os.environ), os.environ, note)
-        if keys is None:
+        if (keys := deployed.operator) is None:
             return None  # The cloud was never configured from this state directory.
-        hosts = build_host_registry(cloud, load_address_plan(cloud, path))
-        use_topology_routes(hosts, path, os.environ, note)
-        return read_failovers(build_fleet(hosts), ProbeCredentials.from_operator_keys(keys))
+        use_topology_routes(deployed.registry, deployed.path, os.environ, note)
+        return read_failovers(build_fleet(deployed.registry), ProbeCredentials.from_operator_keys(keys))
     except GovcloudError as error:
         note(Text(f"automatic failovers cannot be read: {error.say('en')}", f"无法读取自动切换记录：{error.say('zh')}"))
         return None
@@ -125,6 +124,17 @@ def fetch_open_runs(
     for run in fetched:
         note(Text(f"fetched the journal of drill {run} from {replicas.name}", f"已从 {replicas.name} 取回：{run}"))
     return None
+
+
+def require_run(folder: Path, name: str, etcd_unavailable: EtcdUnavailable | None) -> RecordedRun:
+    """Return the named drill run, or the newest unfinished one. Raises WrongUsage if there is none on this machine.
+
+    If etcd also had no quorum, raises the etcd error instead, because another machine may have the run.
+    """
+    try:
+        return find_run(folder, name)
+    except WrongUsage as error:
+        raise (etcd_unavailable.build_error() if etcd_unavailable else error) from error
 
 
 def fetch_journal_heads(path: Path, location: str, note: NoteCallback) -> tuple[JournalHead, ...]:

@@ -6,14 +6,13 @@ rejoin the lost sites, and count lost writes.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial
+from typing import Any
 
-from dr_drills.drills.application_selection import select_no_applications
-from dr_drills.drills.application_watch import ApplicationWatch
+from dr_drills.drills.application_watch import DrillApplicationWatch
 from dr_drills.drills.baseline import BaselineClient, require_clean_baseline
-from dr_drills.drills.decisions import FailoverDecider
 from dr_drills.drills.environment import RunEnvironment
 from dr_drills.drills.gates import describe_active_faults, require_no_findings
 from dr_drills.drills.healing import (
@@ -21,22 +20,19 @@ from dr_drills.drills.healing import (
     adopt_unrecorded_faults,
     detect_takeover,
     heal_all_faults,
-    lift_fences,
 )
 from dr_drills.drills.history import (
     STOP_GATE,
     has_completed_hold_phase,
     has_made_changes,
-    has_run_ended,
     list_unhealed_faults,
     may_have_promoted,
+    serialize_fault,
     should_skip_recovery,
 )
-from dr_drills.drills.injection import inject_faults
-from dr_drills.drills.loss_count import LossCounter
-from dr_drills.drills.monitor import SiteObservers, list_platform_findings
-from dr_drills.drills.rejoin import REJOIN_LIMIT_S, choose_rejoin_plans, wait_for_rejoin
-from dr_drills.drills.resolution import ResolvedScenario
+from dr_drills.drills.monitor import list_platform_findings
+from dr_drills.drills.phases import RunPhases
+from dr_drills.drills.resolution import PlannedFault, ResolvedScenario
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.run_errors import (
     build_baseline_error,
@@ -44,115 +40,86 @@ from dr_drills.drills.run_errors import (
     build_unhealed_error,
     build_verdict_reason,
 )
+from dr_drills.drills.scenarios.faults import FAULTS_BY_ID, FaultInjector
 from dr_drills.drills.watchdog import DrillStopped, enforce_stop_conditions
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.run_log import RunLog
-from dr_drills.failover.executor import PlanExecutor, PlanRequest
 from dr_drills.failover.next_steps import suggest_next_step
 from dr_drills.faults.active_fault import ActiveFault
-from dr_drills.incidents.run_hooks import IncidentHooks
+from dr_drills.time_source import TimeSource
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from dr_drills.workloads.objects import RESPONSE_TIMEOUT_S
-from dr_drills.workloads.waiting import ClientWaiter, list_cut_off_clients
+from dr_drills.workloads.waiting import ClientWaiter
 from dr_drills.workloads.workload_runner import WorkloadRunner
 from govcloud.errors import GovcloudError
-from govcloud.interrupts import act_or_undo, allow_interrupts
-from govcloud.parallel import call_parallel
+from govcloud.interrupts import allow_interrupts
 from govcloud.text import Text
 
-RECOVERY_BASELINE_S = 5.0
-HOLD_LIMIT_S = 180.0
-HANDOVER_CLEANUP_S = 5.0
+APPLICATION_BASELINE_LIMIT_S = 30.0
+_STOPPING_TEXT = Text("stopping the drill: undoing its injected faults first", "正在停止演练：先撤除已注入的故障")
+_CONTROLLER_DIED_TEXT = Text(
+    "the fault's lease was not renewed while the drill was interrupted", "演练中断期间故障未被续期"
+)
+GetEvidence = Callable[[ActiveFault], Mapping[str, Any]]
 
 
-class RunController:
-    """Executes one drill or recovery, phase by phase. Its journal must already contain the `run-began` event."""
+class DrillRun(RunPhases):
+    """Executes one drill, phase by phase."""
+
+    _applications: DrillApplicationWatch
 
     def __init__(
         self, resolved: ResolvedScenario, environment: RunEnvironment, journal: Journal, approvals: RunApprovals
     ) -> None:
-        self._resolved, self._environment = resolved, environment
-        self._approvals, self._folder = approvals, journal.folder
-        self._workload, self._clock, self._note = environment.workload, environment.clock, environment.listener.note
-        self._log = RunLog(journal, environment.listener.on_event, self._clock.monotonic)
-        self._executor = PlanExecutor(
-            self._log, environment.driver, self._clock, approved=approvals.allows_data_loss_steps
-        )
-        self._decider = FailoverDecider(resolved, self._log, self._clock, approvals.operator)
-        self._errors: list[Mapping[str, str]] = []
-        self._rejoin_s: float | None = None
-        self._is_stranded = False
+        super().__init__(resolved, environment, journal, approvals)
+        self._applications = DrillApplicationWatch(self._selection, resolved, self._log, self._clock, self._note)
         self._uploads: WorkloadRunner | None = None
         self._supervisor, self._is_cut_short, self._is_rolling_back = environment.supervisor, False, False
-        applications = environment.applications or select_no_applications(journal.folder)
-        self._applications = ApplicationWatch(applications, resolved, self._log, self._clock, self._note)
-        self._counter = LossCounter(resolved, environment, self._log, self._applications, journal.folder)
-        self._incident = IncidentHooks(self._log, environment.host_records, journal.folder)
-
-    def run(self) -> str:
-        """Execute the remaining phases and return the verdict. Heals the faults and ends the run even on failure.
-
-        After healing, re-raises what stopped the run: GateRefused, OutsideFailed, OutcomeUnknown or KeyboardInterrupt.
-        The first signal stops the run; later signals do not interrupt healing.
-        """
-        if has_run_ended(self._log.events):
-            ended = self._log.events[-1].data
-            return str(ended.get("plan_verdict", ended.get("verdict", "unknown")))
-        with allow_interrupts(0):
-            try:
-                act_or_undo(self._run_phases, self._abort)
-            except DrillStopped as stop:
-                raise stop.reason from None
-            return self._end_run()
 
     def _run_phases(self) -> None:
+        objects, flows = self._workload.objects, self._environment.flows
         adopt_unrecorded_faults(self._log, self._environment.injector, self._resolved.faults)
-        if not has_made_changes(self._log.events):
-            if self._incident.is_incident:  # `recover` has just diagnosed the cloud, so it needs no health gate.
-                self._incident.record_commits()
-            else:
-                self._check_health_gate()
+        is_new = not has_made_changes(self._log.events)
+        if is_new:
+            self._check_health_gate()
         self._record_approval()
-        if not self._incident.began_in_outage:
-            self._prepare_markers()
-        self._uploads = self._counter.objects.run_uploads() if self._counter.objects else None
-        uploads, attempt_log = self._uploads or nullcontext(), self._folder / ATTEMPTS_FILE
-        lag = self._counter.flows.sample_lag() if self._counter.flows else nullcontext()
-        with lag, uploads, self._applications.run_clients(), self._workload.run_clients(attempt_log) as clients:
-            self._run_observed_phases(
-                ClientWaiter(clients, self._clock.monotonic, self._clock.sleep, not self._resolved.scenario.is_recovery)
-            )
-        if self._is_stranded:
-            call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)
-            return
-        if not self._resolved.ends_degraded:
-            self._incident.record_saved_copies()
-        self._counter.count_losses(self._rejoin_s)
+        self._prepare_markers()
+        self._uploads = objects.run_uploads() if objects else None
+        with (
+            flows.sample_lag() if flows else nullcontext(),
+            self._uploads or nullcontext(),
+            self._applications.run_clients(is_baseline=is_new),
+            self._workload.run_clients(self._folder / ATTEMPTS_FILE) as clients,
+            self._rolling_back_on_error(),
+        ):
+            waiter = ClientWaiter(clients, self._clock.monotonic, self._clock.sleep)
+            self._run_until_healing(waiter)
+            self._heal()
+            with enforce_stop_conditions(self._supervisor.list_abort_conditions(clients)):
+                if self._resolved.ends_degraded:
+                    self._note(suggest_next_step(self._log.events))
+                else:
+                    self._rejoin(waiter, is_cut_short=self._is_cut_short)
+        self._count_losses(objects, flows)
+
+    def _check_health_gate(self) -> None:
+        with self._log.phase("gate"):
+            faults = describe_active_faults(self._environment.injector)
+            findings = self._environment.monitor.list_findings()
+            blockers = (*faults, *list_platform_findings(findings))
+            self._log.write(EventKind.GATE, "gate", passed=not blockers, remarks=[*faults, *findings])
+            require_no_findings(blockers)
+            self._supervisor.prepare_faults()
 
     def _prepare_markers(self) -> None:
-        """Create the tables for the marker rows that test clients write.
-
-        A resumed drill or a real recovery may have no primary yet, so in those cases an error is only a warning.
-        """
+        """Create the tables for the test clients' rows. A resumed drill may have no primary yet, so it only warns."""
         try:
             self._workload.prepare()
         except GovcloudError as error:
-            if not has_made_changes(self._log.events) and not self._resolved.scenario.is_recovery:
+            if not has_made_changes(self._log.events):
                 raise
-            if not self._incident.is_incident:  # Its report says whether a write was acknowledged.
-                self._note(Text(error.say("en"), error.say("zh")))
-
-    def _run_observed_phases(self, waiter: ClientWaiter) -> None:
-        try:
-            self._run_until_healing(waiter)
-            self._heal()
-            with enforce_stop_conditions(self._supervisor.list_abort_conditions(waiter.clients)):
-                self._rejoin(waiter)
-        except BaseException as error:
-            with allow_interrupts(0):  # Stopping the clients can take seconds, and healing must not wait for that.
-                self._roll_back(error)
-            raise
+            self._note(Text(error.say("en"), error.say("zh")))
 
     def _run_until_healing(self, waiter: ClientWaiter) -> None:
         """Run the phases from `baseline` through `hold`, unless a stop condition ends them early."""
@@ -191,7 +158,7 @@ class RunController:
         is_new = not has_made_changes(events)
         active = set() if is_new else injector.in_force()
         heals_next = should_skip_recovery(events, all_faults_active=all(fault.key in active for fault in faults))
-        if is_new and not self._incident.began_in_outage:
+        if is_new:
             self._measure_baseline(waiter)
         with self._environment.monitor.observe_sites(self._decider.sites_to_confirm) as observers:
             if is_new:
@@ -200,35 +167,13 @@ class RunController:
                 self._applications.end_baseline()
             decided = not heals_next and self._decide(waiter, observers)
         if not heals_next:
-            self._recover(waiter, decided=decided)
-
-    def _check_health_gate(self) -> None:
-        with self._log.phase("gate"):
-            faults, findings = (
-                describe_active_faults(self._environment.injector),
-                self._environment.monitor.list_findings(),
-            )
-            blockers = () if self._resolved.scenario.is_recovery else (*faults, *list_platform_findings(findings))
-            self._log.write(EventKind.GATE, "gate", passed=not blockers, remarks=[*faults, *findings])
-            require_no_findings(blockers)
-            self._supervisor.prepare_faults()
-
-    def _record_approval(self) -> None:
-        """Record the second person's approval in the journal, once."""
-        approval = self._approvals.approval
-        recorded = {e.data.get("statement") for e in self._log.events if e.kind == EventKind.APPROVAL}
-        if approval and self._approvals.allows_data_loss_steps and approval.approval.statement not in recorded:
-            self._log.write(EventKind.APPROVAL, "second-person", **approval.document(), allow_data_loss=True)
+            has_plan_failed = decided and not self._try_plans(self._resolved.courses)
+            self._hold(waiter, has_plan_failed=has_plan_failed)
 
     def _measure_baseline(self, waiter: ClientWaiter) -> None:
         with self._log.phase("baseline"):
-            if self._resolved.scenario.is_recovery:
-                served = waiter.wait_until_healthy(RECOVERY_BASELINE_S, RECOVERY_BASELINE_S)
-                if served or not list_cut_off_clients(waiter.clients, self._clock.monotonic()):
-                    self._applications.drop_failing_clients()
-                return
             self._require_clean_baseline(waiter)
-            self._applications.drop_failing_clients()
+            self._applications.drop_failing_clients(APPLICATION_BASELINE_LIMIT_S)
             if self._supervisor.faults_expire:  # The baseline can take a minute, so the gate's result is old.
                 found = self._environment.monitor.list_findings()
                 require_no_findings([*list_platform_findings(found), *self._applications.list_blocking_findings(found)])
@@ -246,55 +191,6 @@ class RunController:
         clients += self._applications.list_required_clients()
         require_clean_baseline(clients, self._clock, self._folder, is_last_check=is_last_check)
 
-    def _decide(self, waiter: ClientWaiter, observers: SiteObservers) -> bool:
-        """Wait for the failover decision and return whether the recovery plans may start."""
-        try:
-            self._decider.decide(waiter, observers)
-        except GovcloudError as error:
-            self._record_error(error)
-            return False
-        return True
-
-    def _record_error(self, error: GovcloudError) -> None:
-        self._errors.append(build_verdict_reason(error))
-        self._note(Text(error.say("en"), error.say("zh")))
-
-    def _recover(self, waiter: ClientWaiter, *, decided: bool) -> None:
-        stuck = decided and not self._try_plans(self._resolved.courses)
-        if self._resolved.scenario.is_recovery:
-            # Without a primary, every use of the test rows waits for a timeout while `recover` needs the lock.
-            self._is_stranded = stuck and bool(list_cut_off_clients(waiter.clients, self._clock.monotonic()))
-            if self._is_stranded:
-                return
-            self._prepare_markers()
-        with self._log.phase("hold"):
-            began_s, is_served = self._clock.monotonic(), False
-            if stuck:
-                self._note(Text("the recovery plan failed; undoing any faults", "计划未能完成；正在撤除故障"))
-            elif self._resolved.scenario.expect.outage == "healed":
-                self._clock.sleep(self._resolved.hold_s)
-            elif not waiter.wait_until_healthy(self._resolved.hold_s, max(HOLD_LIMIT_S, self._resolved.rto_s)):
-                self._note(Text("the service did not recover; undoing any faults", "服务没有恢复；正在撤除故障"))
-            else:
-                is_served = True
-            read_s = self._counter.read_before_rejoin()
-            if is_served:
-                self._applications.wait_for_recovery(began_s)
-            self._applications.count_before_rejoin(read_s)
-
-    def _try_plans(self, requests: Sequence[PlanRequest], only_phase: str = "") -> bool:
-        """Execute plans and return whether they completed. After a failure the drill continues but cannot pass."""
-        try:
-            self._executor.execute_plans(requests, self._resolved.services, only_phase)
-        except GovcloudError as error:
-            self._record_error(error)
-            if not only_phase:
-                self._log.end_phase("unknown")
-            return False
-        if not only_phase:
-            self._log.end_phase()
-        return True
-
     def _heal(self) -> None:
         with self._log.phase("heal"):
             self._supervisor.end_faults()
@@ -309,25 +205,14 @@ class RunController:
             self._log, environment.injector, environment.out_of_band, stopped, self._clock.sleep, attempts=attempts
         )
 
-    def _rejoin(self, waiter: ClientWaiter) -> None:
-        if self._resolved.ends_degraded:
-            if not self._incident.is_incident:  # `recover` is still running, and says itself what comes next.
-                self._note(suggest_next_step(self._log.events))
-            return
-        if self._errors and self._resolved.scenario.is_recovery:  # The plan failed, so waiting would change nothing.
-            return
-        began = self._clock.monotonic()
-        plans = choose_rejoin_plans(self._log, self._resolved, self._environment, is_cut_short=self._is_cut_short)
-        with self._log.phase("rejoin"):
-            self._try_plans(plans, only_phase="rejoin")
-            wait_for_rejoin(self._log, self._resolved, self._environment, began)
-            self._rejoin_s = round(self._clock.monotonic() - began, 3)
-            if waiter.wait_until_healthy(self._resolved.hold_s, REJOIN_LIMIT_S):
-                self._applications.wait_after_rejoin(began + self._rejoin_s, self._environment.monitor.list_findings)
-                waiter.wait_until_healthy(0.0, REJOIN_LIMIT_S)  # Another interruption may have begun meanwhile.
+    def _list_awaited_findings(self) -> list[str]:
+        return list_platform_findings(self._environment.monitor.list_findings())
 
-    def _roll_back(self, error: BaseException) -> None:
-        """Undo the injected faults after an error, an interrupt or a stop condition. Later calls do nothing."""
+    def _wait_for_applications(self, rejoined_s: float) -> None:
+        self._applications.wait_for_instances(self._environment.monitor.list_findings)
+        super()._wait_for_applications(rejoined_s)
+
+    def _roll_back(self, error: BaseException, /) -> None:
         if self._is_rolling_back:
             return
         self._is_rolling_back = True
@@ -341,37 +226,65 @@ class RunController:
             with self._log.phase("heal"):  # Faults that expire need no retries, for which `recover` would wait.
                 self._heal_all(1 if self._supervisor.faults_expire else HEAL_ATTEMPTS)
 
-    def _abort(self, error: BaseException) -> None:
-        """Undo the injected faults and delete the test data, then record the error and end the drill."""
+    def _abort(self, error: BaseException, /) -> None:
         stop = error if isinstance(error, DrillStopped) else None
         try:
             self._roll_back(error)
-            if stop or self._resolved.scenario.is_recovery:  # `recover` may need the lock: `drill clean` does the rest.
-                call_parallel({"delete": self._delete_test_data}, HANDOVER_CLEANUP_S)
+            if stop:
+                self._delete_test_data_briefly()
             else:
                 self._delete_test_data()
         finally:
             self._errors.append(build_verdict_reason(stop.reason if stop else error))
-            self._end_run(is_stopped=stop is not None)
+            # After a stop and a possible promotion, the fences are left to `recover`.
+            self._end_run(keeps_fences=stop is not None and may_have_promoted(self._log.events))
 
-    def _delete_test_data(self) -> None:
-        if has_made_changes(self._log.events) or (self._folder / ATTEMPTS_FILE).exists():
-            self._counter.delete_test_data()
-        self._applications.delete_test_records(is_abort=True)
-
-    def _end_run(self, *, is_stopped: bool = False) -> str:
-        is_left_to_recover = is_stopped and may_have_promoted(self._log.events)
-        # A plan that ends degraded needs the lost sites to stay fenced.
-        if (self._errors or not self._resolved.ends_degraded) and not is_left_to_recover:
-            lift_fences(self._log, self._environment.out_of_band)
-        verdict, reasons = self._workload.compute_verdict(self._log.events)
-        if self._errors and verdict == "pass":
-            verdict = "unknown"
-        self._incident.end_run(verdict, reasons, self._errors)
-        return verdict
+    def _write_end(self, verdict: str, reasons: Sequence[Mapping[str, str]]) -> None:
+        self._log.write(EventKind.RUN_ENDED, "", verdict=verdict, reasons=[*self._errors, *reasons])
 
 
-_STOPPING_TEXT = Text("stopping the drill: undoing its injected faults first", "正在停止演练：先撤除已注入的故障")
-_CONTROLLER_DIED_TEXT = Text(
-    "the fault's lease was not renewed while the drill was interrupted", "演练中断期间故障未被续期"
-)
+def inject_faults(
+    log: RunLog,
+    injector: FaultInjector,
+    faults: tuple[PlannedFault, ...],
+    clock: TimeSource,
+    get_evidence: GetEvidence,
+    require_baseline: Callable[..., None],
+) -> None:
+    """Inject each fault at its scheduled time, and undo timed faults. Each action is journaled before it is taken.
+
+    `require_baseline` raises unless all clients are served within a bounded time. It guards only the first fault,
+    because later ones are meant to strike a degraded cloud.
+    """
+    if not faults:
+        return
+    with log.phase("inject"):
+        schedule = sorted(_build_fault_schedule(faults), key=lambda entry: entry[0])
+        clock.sleep(schedule[0][0])
+        require_baseline()
+        began = clock.monotonic() - schedule[0][0]
+        for index, (offset_s, fault, is_injection) in enumerate(schedule):
+            clock.sleep(max(0.0, began + offset_s - clock.monotonic()))
+            if not is_injection:
+                _heal_timed_fault(log, injector, fault)
+                continue
+            facts = {**serialize_fault(fault.key), "meaning": FAULTS_BY_ID[fault.fault].meaning._asdict()}
+            intent = log.write(EventKind.FAULT_INTENT, fault.fault, **facts)
+            if index == 0:  # Journaling can take seconds under load.
+                require_baseline(is_last_check=True)
+            injector.inject(*fault.key)
+            seconds = round(clock.monotonic() - intent.clock_s, 3)
+            log.write(EventKind.FAULT_INJECTED, fault.fault, **facts, seconds=seconds, **get_evidence(fault.key))
+
+
+def _build_fault_schedule(faults: tuple[PlannedFault, ...]) -> list[tuple[float, PlannedFault, bool]]:
+    """Return (seconds from the start, fault, is_injection) for each injection and each timed healing."""
+    injections = [(fault.after_s, fault, True) for fault in faults]
+    return injections + [(f.after_s + f.lasts_s, f, False) for f in faults if f.lasts_s is not None]
+
+
+def _heal_timed_fault(log: RunLog, injector: FaultInjector, fault: PlannedFault) -> None:
+    facts = serialize_fault(fault.key)
+    log.write(EventKind.HEAL_INTENT, fault.fault, **facts, meaning=FAULTS_BY_ID[fault.fault].healing._asdict())
+    injector.heal(*fault.key)
+    log.write(EventKind.HEALED, fault.fault, **facts, ok=True)

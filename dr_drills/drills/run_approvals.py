@@ -5,14 +5,13 @@ A plan that can lose data needs a second person's signature. Resuming without et
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from dr_drills.drills.cloud import CloudConnection
-from dr_drills.drills.planning import PlannedDrill, describe_operator
+from dr_drills.drills.failover_tools import FailoverTools
+from dr_drills.drills.planning import PlannedRun, describe_operator
 from dr_drills.drills.remote_journals import get_journal_replicas
 from dr_drills.drills.runs import RecordedRun, get_drills_directory, list_runs
 from dr_drills.evidence.approvals.approval import (
@@ -38,9 +37,8 @@ from dr_drills.evidence.journal.break_glass import resume_without_quorum
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.heads import write_text_atomically
 from govcloud.errors import GateRefused, InputInvalid
-from govcloud.home import get_state_directory
 from govcloud.text import Text
-from topology.load import cloud_of, read
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 
 @dataclass(frozen=True)
@@ -66,15 +64,12 @@ class BreakGlassSignature:
     digest: str
 
 
-def approve_plan(
-    path: Path, plan: str, who: str, key: Path, to: Path | None, note: Callable[[Text], None]
-) -> tuple[Path, Approval]:
+def approve_plan(deployed: DeployedCloud, plan: str, who: str, key: Path, to: Path | None) -> tuple[Path, Approval]:
     """Sign a plan as the second person and return the approval and its file. Works without access to the cloud."""
-    reading = read(path)
-    cloud = cloud_of(reading)
-    made = sign_approval(ApprovalStatement.new(cloud.name, plan, reading.digest, who), key)
+    cloud, note = deployed.cloud, deployed.note
+    made = sign_approval(ApprovalStatement.new(cloud.name, plan, deployed.digest, who), key)
     try:
-        approvers = load_approvers(path, cloud, get_state_directory(cloud.name, os.environ).folder, who)
+        approvers = load_approvers(deployed.path, cloud, deployed.home.folder, who)
     except GateRefused as error:
         note(Text(error.say("en"), error.say("zh")))
     else:
@@ -86,23 +81,23 @@ def approve_plan(
     return file, made
 
 
-def save_plan_for_approver(planned: PlannedDrill) -> Text:
+def save_plan_for_approver(planned: PlannedRun) -> Text:
     """Write a plan's file, and return the command that shows and signs it."""
-    connection = planned.connection
-    file = save_plan_file(connection.state_directory.folder / PLANS_FOLDER, planned.content, is_confirmed=False)
-    return format_approve_command(connection.path, file)
+    deployed = planned.deployed
+    file = save_plan_file(deployed.home.folder / PLANS_FOLDER, planned.content, is_confirmed=False)
+    return format_approve_command(deployed.path, file)
 
 
-def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow_data_loss: bool) -> RunApprovals:
+def check_start_approvals(planned: PlannedRun, approval: Path | None, *, allow_data_loss: bool) -> RunApprovals:
     """Return the approvals for a new run. Raises GateRefused if a required approval is missing or does not match.
 
     A supplied approval is verified even if none is required. In a directory, only the approval for this plan is read.
     """
-    connection, can_lose_data = planned.connection, planned.needs_second_person
+    deployed, can_lose_data = planned.deployed, planned.needs_second_person
     if can_lose_data:
         require_named_operator()
-    used = _collect_used_statements(list_runs(get_drills_directory(connection.state_directory)))
-    found = _load_approval(connection, approval, _build_expected_approval(connection, planned.digest, used))
+    used = _collect_used_statements(list_runs(get_drills_directory(deployed.home)))
+    found = _load_approval(deployed, approval, _build_expected_approval(deployed, planned.digest, used))
     approvals = RunApprovals(get_operator_name(), found, allow_data_loss)
     if can_lose_data and not approvals.allows_data_loss_steps:
         sign = save_plan_for_approver(planned)
@@ -119,26 +114,26 @@ def check_start_approvals(planned: PlannedDrill, approval: Path | None, *, allow
     return approvals
 
 
-def check_resume_approvals(connection: CloudConnection, run: RecordedRun, approval: Path | None) -> RunApprovals:
+def check_resume_approvals(deployed: DeployedCloud, run: RecordedRun, approval: Path | None) -> RunApprovals:
     """Return the approvals for a resumed drill: the approval file if given, else the approval in its journal.
 
     An approval from the journal is verified again.
     """
     me = get_operator_name()
-    due = _build_expected_approval(connection, str(run.events[0].data.get("plan_sha256", "")), ())
-    given = _load_approval(connection, approval, due)
+    due = _build_expected_approval(deployed, str(run.events[0].data.get("plan_sha256", "")), ())
+    given = _load_approval(deployed, approval, due)
     if given:
         return RunApprovals(me, given, allow_data_loss=True)
     records = [event.data for event in run.events if event.kind == EventKind.APPROVAL]
     if not records:
         return RunApprovals(me)
     kept = Approval(str(records[-1].get("statement", "")), str(records[-1].get("signature", "")))
-    return RunApprovals(me, _verify_approval(connection, kept, due, None), allow_data_loss=True)
+    return RunApprovals(me, _verify_approval(deployed, kept, due, None), allow_data_loss=True)
 
 
-def authorize_break_glass(connection: CloudConnection, folder: Path, name: str, files: Sequence[Path]) -> None:
+def authorize_break_glass(tools: FailoverTools, folder: Path, name: str, files: Sequence[Path]) -> None:
     """Allow a drill or recovery to resume without etcd quorum. Raises GateRefused unless two people signed for it."""
-    quorum = get_journal_replicas(connection).quorum
+    deployed, quorum = tools.deployed, get_journal_replicas(tools).quorum
     if quorum is None or not name or Path(name).name != name:
         raise InputInvalid(
             Text(
@@ -148,13 +143,13 @@ def authorize_break_glass(connection: CloudConnection, folder: Path, name: str, 
             code="break-glass-unusable",
         )
     due = _build_expected_approval(
-        connection, "", _collect_used_statements(list_runs(get_drills_directory(connection.state_directory)))
+        deployed, "", _collect_used_statements(list_runs(get_drills_directory(deployed.home)))
     )
     found: list[VerifiedApproval] = []
     for approval in map(read_approval, files):
         # The signed digest is checked later by the journal, which knows the run's last event.
         one = _verify_approval(
-            connection, approval, replace(due, plan_sha256=approval.parsed_statement.plan_sha256), datetime.now(UTC)
+            deployed, approval, replace(due, plan_sha256=approval.parsed_statement.plan_sha256), datetime.now(UTC)
         )
         if not any({*one.names} & {*other.names} for other in found):
             found.append(one)
@@ -163,31 +158,27 @@ def authorize_break_glass(connection: CloudConnection, folder: Path, name: str, 
     resume_without_quorum(folder / name, quorum, signed, facts).close()
 
 
-def _load_approval(
-    connection: CloudConnection, approval: Path | None, due: ApprovalRequirement
-) -> VerifiedApproval | None:
+def _load_approval(deployed: DeployedCloud, approval: Path | None, due: ApprovalRequirement) -> VerifiedApproval | None:
     """Return the verified approval for the expected plan from a file or directory, or None if there is none."""
     found = find_approval(approval, due.plan_sha256) if approval else None
-    return _verify_approval(connection, found, due, datetime.now(UTC)) if found else None
+    return _verify_approval(deployed, found, due, datetime.now(UTC)) if found else None
 
 
 def _verify_approval(
-    connection: CloudConnection, approval: Approval, due: ApprovalRequirement, now: datetime | None
+    deployed: DeployedCloud, approval: Approval, due: ApprovalRequirement, now: datetime | None
 ) -> VerifiedApproval:
     require_named_operator()
     found = verify_approval(
         approval,
-        load_approvers(
-            connection.path, connection.cloud, connection.state_directory.folder, approval.parsed_statement.who
-        ),
+        load_approvers(deployed.path, deployed.cloud, deployed.home.folder, approval.parsed_statement.who),
     )
     require_valid_approval(found, due, now)
     return found
 
 
-def _build_expected_approval(connection: CloudConnection, plan: str, used: Collection[str]) -> ApprovalRequirement:
+def _build_expected_approval(deployed: DeployedCloud, plan: str, used: Collection[str]) -> ApprovalRequirement:
     return ApprovalRequirement(
-        connection.cloud.name, plan, connection.digest, get_operator_names(), read_operator_fingerprints(), used
+        deployed.cloud.name, plan, deployed.digest, get_operator_names(), read_operator_fingerprints(), used
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -65,8 +65,21 @@ def generate_run_name(scenario: str, now: datetime | None = None) -> str:
 
 def list_runs(folder: Path) -> tuple[RecordedRun, ...]:
     """Return all drill and recovery runs recorded in a directory, oldest first."""
-    found = (_read_run(path.parent) for path in folder.glob(f"*/{JOURNAL}"))
-    return tuple(sorted(found, key=lambda run: run.events[0].at if run.events else ""))
+    return _sort_by_start(_read_run(path.parent) for path in folder.glob(f"*/{JOURNAL}"))
+
+
+def list_incident_journals(folder: Path) -> tuple[RecordedRun, ...]:
+    """Return the recoveries from real failures, oldest first. Of any other journal, only the first line is read."""
+    found = []
+    for path in folder.glob(f"*/{JOURNAL}"):
+        with path.open("rb") as lines:
+            if b'"incident":' in lines.readline():
+                found.append(_read_run(path.parent))
+    return _sort_by_start(found)
+
+
+def _sort_by_start(runs: Iterable[RecordedRun]) -> tuple[RecordedRun, ...]:
+    return tuple(sorted(runs, key=lambda run: run.events[0].at if run.events else ""))
 
 
 def find_run(folder: Path, name: str) -> RecordedRun:

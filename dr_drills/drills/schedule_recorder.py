@@ -2,23 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import re
 import socket
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from datetime import UTC, datetime
-from pathlib import Path
 
 from dr_drills.drills.publish import publish_scheduled_run
 from dr_drills.drills.scheduled_runs import ScheduledOutcome, ScheduledRun, save_scheduled_run
 from dr_drills.drills.window import find_next_scheduled_time
 from govcloud.errors import GovcloudError, convert_os_error
-from govcloud.home import get_state_directory
 from govcloud.text import NOTHING, Text
-from inventories.loading import open_inventory
 from playbooks.controller.connections import connect_hosts
-from topology.model import Cloud
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 
 class ScheduleRecorder:
@@ -28,8 +24,8 @@ class ScheduleRecorder:
     alert for the missing result.
     """
 
-    def __init__(self, path: Path, cloud: Cloud, calendars: Mapping[str, str], note: Callable[[Text], None]) -> None:
-        self._path, self._cloud, self._note = path, cloud, note
+    def __init__(self, deployed: DeployedCloud, calendars: Mapping[str, str]) -> None:
+        self._deployed, self._note = deployed, deployed.note
         self._runs: list[ScheduledRun] = []
         began, controller = datetime.now(UTC), re.sub(r"[^A-Za-z0-9.-]", "-", socket.gethostname())
         with self._warn_on_failure():
@@ -48,15 +44,16 @@ class ScheduleRecorder:
         self._runs = [run.model_copy(update=changes) for run in self._runs]
         with self._warn_on_failure():
             for run in self._runs:
-                save_scheduled_run(get_state_directory(self._cloud.name, os.environ), run)
+                save_scheduled_run(self._deployed.home, run)
         self._publish()
 
     def _publish(self) -> None:
-        if not self._cloud.of_kind("monitoring"):
+        if not self._deployed.cloud.of_kind("monitoring"):
             return
         with self._warn_on_failure():
-            inventory = open_inventory(self._path, os.environ, self._note)
+            inventory = self._deployed.inventory
             monitors = [host.name for host in inventory.registry.of_kind("monitoring")]
+            # These are new connections, because the drill may have broken those of the cloud.
             with closing(connect_hosts(inventory)) as hosts:
                 for run in self._runs:
                     publish_scheduled_run(run, hosts, monitors, self._note)

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Any, Protocol
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.report.assemble import compute_final_verdict
@@ -60,12 +60,12 @@ class Workload(Protocol):
 class CloudWorkload:
     """Runs the test clients of one drill against a deployed cloud. Implements `Workload`."""
 
-    def __init__(self, connection: CloudConnection, run: str, services: Collection[str]) -> None:
-        self._connection = connection
-        self._clients = build_test_clients(connection.fleet, connection.credentials, run, services)
-        self._markers = MarkerTables(connection.fleet, connection.credentials, run, services)
-        self._folder = get_drills_directory(connection.state_directory) / run
-        objects = ObjectWorkload(connection.fleet, connection.credentials, self._folder)
+    def __init__(self, tools: FailoverTools, run: str, services: Collection[str]) -> None:
+        self._tools, fleet = tools, tools.deployed.fleet
+        self._clients = build_test_clients(fleet, tools.credentials, run, services)
+        self._markers = MarkerTables(fleet, tools.credentials, run, services)
+        self._folder = get_drills_directory(tools.deployed.home) / run
+        objects = ObjectWorkload(fleet, tools.credentials, self._folder)
         self.objects = objects if objects.clients else None
 
     def prepare(self) -> None:
@@ -74,11 +74,11 @@ class CloudWorkload:
     @contextmanager
     def run_clients(self, attempt_log: Path) -> Iterator[WorkloadRunner]:
         with WorkloadRunner(self._clients, choose_client_rate(len(self._clients)), attempt_log) as runner:
-            self._connection.workload_runner = runner
+            self._tools.workload_runner = runner
             try:
                 yield runner
             finally:
-                self._connection.workload_runner = None
+                self._tools.workload_runner = None
 
     def read_markers(self) -> frozenset[str]:
         return self._markers.read_markers()

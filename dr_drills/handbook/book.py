@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from datetime import datetime
-from pathlib import Path
 
 from dr_drills.drills.scheduled_runs import read_scheduled_runs
 from dr_drills.handbook.duties import list_duty_blocks
@@ -20,12 +18,11 @@ from dr_drills.papers.runs import StoredRun
 from dr_drills.papers.wording import join_names, label_value
 from dr_drills.papers.writing import load_stored_runs
 from dr_drills.papers.year_plan import build_year_plan
-from govcloud.home import get_state_directory
 from govcloud.text import Text
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.assess.assessment import assess_cloud
 from topology.formats.assessment_report import AssessmentReport
 from topology.language.time_zones import to_local_time
-from topology.load import cloud_of, read
 from topology.validate import validate
 
 _SOURCES = Text(
@@ -37,22 +34,21 @@ _SIGNERS = (Text("Prepared by", "编制人"), Text("Reviewed by", "审核人"), 
 
 
 def build_handbook(
-    path: Path, now: datetime, note: Callable[[Text], None], *, is_offline: bool = False
+    deployed: DeployedCloud, now: datetime, *, is_offline: bool = False
 ) -> tuple[Paper, list[StoredRun]]:
-    """Return the handbook of the topology at `path`, and the runs that it is based on."""
-    reading = read(path)
-    cloud = cloud_of(reading)
-    runs, today = load_stored_runs(cloud, path, note, is_offline=is_offline), to_local_time(cloud, now).date()
-    attempts = read_scheduled_runs(get_state_directory(cloud.name, os.environ))
+    """Return a cloud's handbook, and the runs that it is based on."""
+    cloud = deployed.cloud
+    runs, today = load_stored_runs(deployed, is_offline=is_offline), to_local_time(cloud, now).date()
+    attempts = read_scheduled_runs(deployed.home)
     plan = build_year_plan(cloud, today.year, runs, attempts, now)
     # Unlike `govcloud assess`, this uses no durations from drill reports, because those reports are not verified.
     report = AssessmentReport(assess_cloud(cloud))
-    digest = (Text("Topology SHA-256", "拓扑摘要"), StyledText(reading.digest, "code"))
+    digest = (Text("Topology SHA-256", "拓扑摘要"), StyledText(deployed.digest, "code"))
     basics = FieldTable([*build_basics_table(plan).rows, [digest]])
     sections = [
         PaperSection(Text("Workflow", "工作流程"), list(list_workflow_blocks(plan))),
         PaperSection(
-            Text("Supervision", "监管机制"), list(list_supervision_blocks(plan, validate([path], today=today)))
+            Text("Supervision", "监管机制"), list(list_supervision_blocks(plan, validate([deployed.path], today=today)))
         ),
         PaperSection(Text("Duties", "职责分工"), list(list_duty_blocks(cloud))),
         PaperSection(Text("Performance figures", "绩效指标"), list(list_performance_blocks(plan, runs, report))),

@@ -1,4 +1,4 @@
-"""The parts of a run in which the recovery from a real failure differs from a drill."""
+"""The parts of a run in which the recovery from a real failure differs from a planned move."""
 
 from __future__ import annotations
 

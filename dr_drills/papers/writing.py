@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
 from pathlib import Path
@@ -20,15 +19,10 @@ from dr_drills.papers.runs import StoredRun, list_stored_runs, select_runs
 from dr_drills.papers.verification import OffSiteHeads
 from dr_drills.papers.year_plan import YearPlan, build_year_plan
 from govcloud.files import write_atomically
-from govcloud.home import get_state_directory
-from govcloud.text import Text
 from govcloud.times import localize_times
-from inventories.hosts import build_host_registry
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.store.sharing import try_pull_state
-from topology.addressing.ledger import load_address_plan
 from topology.language.time_zones import get_cloud_zone, to_local_time
-from topology.load import load_cloud
-from topology.model import Cloud
 
 PAPER_MODE = 0o644
 
@@ -76,11 +70,10 @@ class WrittenPapers:
         }
 
 
-def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callable[[Text], None]) -> WrittenPapers:
-    """Write the requested drill documents for the topology at `path`. Raises WrongUsage for an unknown run."""
-    cloud = load_cloud(path)
-    home = get_state_directory(cloud.name, os.environ)
-    stored = load_stored_runs(cloud, path, note, is_offline=request.is_offline)
+def write_papers(deployed: DeployedCloud, request: PaperRequest, now: datetime) -> WrittenPapers:
+    """Write the requested drill documents. Raises WrongUsage for an unknown run."""
+    cloud, home = deployed.cloud, deployed.home
+    stored = load_stored_runs(deployed, is_offline=request.is_offline)
     zone = get_cloud_zone(cloud)
     if request.runs:
         plan, plan_files, runs = None, {}, select_runs(stored, request.runs, home.folder)
@@ -99,14 +92,14 @@ def write_papers(path: Path, request: PaperRequest, now: datetime, note: Callabl
     return WrittenPapers(plan, plan_files, runs, run_files)
 
 
-def load_stored_runs(cloud: Cloud, path: Path, note: Callable[[Text], None], *, is_offline: bool) -> list[StoredRun]:
+def load_stored_runs(deployed: DeployedCloud, *, is_offline: bool) -> list[StoredRun]:
     """Return a cloud's runs, oldest first. With `is_offline`, no state backend or off-site archive is read."""
-    home, targets = get_state_directory(cloud.name, os.environ), ReplicationTargets()
+    home, note, targets = deployed.home, deployed.note, ReplicationTargets()
     if not is_offline:
         try_pull_state(home, note)
     if not is_offline and home.folder.is_dir():
-        targets = load_journal_replicas(path, build_host_registry(cloud, load_address_plan(cloud, path)), note)
-    return list_stored_runs(cloud, home, OffSiteHeads(targets, note))
+        targets = load_journal_replicas(deployed.path, deployed.registry, deployed.note)
+    return list_stored_runs(deployed.cloud, home, OffSiteHeads(targets, note))
 
 
 def write_paper(paper: Paper, folder: Path, name: str, zone: tzinfo | None = UTC) -> dict[str, str]:

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.planning import describe_operator
 from dr_drills.drills.runs import get_drills_directory, require_no_open_run
 from dr_drills.evidence.journal.event import EventKind
@@ -25,10 +25,9 @@ from govcloud.errors import InputInvalid
 from govcloud.home import StateDirectory
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
-from stacks.rollout.recovery_lock import lock_cloud_for_recovery
+from stacks.rollout.recovery_lock import RECOVER_COMMAND, lock_cloud_for_recovery
 
 REPAIRS_DIRECTORY = "repairs"
-COMMAND = "govcloud recover"
 COMMAND_TIMEOUT_S, REPLACE_TIMEOUT_S = 30.0, 90.0
 # Without --no-block, an etcd member would wait for a quorum that needs the next repair.
 START_UNIT = 'systemctl reset-failed "$1"; systemctl start --no-block "$1"'
@@ -70,16 +69,16 @@ def lock_for_repairs(home: StateDirectory, note: Callable[[Text], None]) -> Iter
 
     Raises GateRefused if a deployment or drill is already running.
     """
-    with lock_cloud_for_recovery(home, COMMAND, note):
+    with lock_cloud_for_recovery(home, RECOVER_COMMAND, note):
         require_no_open_run(get_drills_directory(home), for_recovery=True)
         yield
 
 
 def run_repairs(
-    findings: Sequence[RepairFinding], hosts: CommandRunner, power: NovaPower, connection: CloudConnection
+    findings: Sequence[RepairFinding], hosts: CommandRunner, power: NovaPower, tools: FailoverTools
 ) -> list[RepairResult]:
     """Execute the repairs of these findings in parallel, recorded in one journal."""
-    home = connection.state_directory
+    home = tools.deployed.home
     causes = {finding.repair: finding.cause for finding in findings if finding.repair}
     name = f"repair-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     folder = home.folder / REPAIRS_DIRECTORY / name
@@ -87,7 +86,7 @@ def run_repairs(
         for repair, cause in causes.items():
             journal.append(EventKind.STEP_INTENT, repair.action, **repair.document(), cause=cause._asdict())
         answers = call_parallel(
-            {finding: partial(apply_repair, finding, hosts, power, connection) for finding in causes},
+            {finding: partial(apply_repair, finding, hosts, power, tools) for finding in causes},
             REPLACE_TIMEOUT_S + COMMAND_TIMEOUT_S,
         )
         errors = {
@@ -100,7 +99,7 @@ def run_repairs(
     return [RepairResult(repair, error, folder / JOURNAL) for repair, error in errors.items()]
 
 
-def apply_repair(repair: Repair, hosts: CommandRunner, power: NovaPower, connection: CloudConnection) -> None:
+def apply_repair(repair: Repair, hosts: CommandRunner, power: NovaPower, tools: FailoverTools) -> None:
     """Start one repair. Raises OutsideFailed if the host or Nova rejects it or does not respond."""
     if repair.action is RepairAction.START_SERVER:
         power.start(repair.host)
@@ -119,9 +118,9 @@ def apply_repair(repair: Repair, hosts: CommandRunner, power: NovaPower, connect
     }[repair.action]
     run_script = partial(hosts.run, repair.host, ("sh", "-c", script, "repair", repair.unit), seconds)
     if repair.action is RepairAction.MOVE_PRIMARY:
-        primary = connection.fleet.get_host(repair.host)
-        tools = ActionTools.for_service(connection.fleet, primary.service, connection.credentials)
-        replace_stalled_primary(tools, primary, repair.to, run_script)
+        primary = tools.deployed.fleet.get_host(repair.host)
+        actions = ActionTools.for_service(tools.deployed.fleet, primary.service, tools.credentials)
+        replace_stalled_primary(actions, primary, repair.to, run_script)
     else:
         run_script()
 

@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import json
-import os
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 
-from dr_drills.drills.cloud import CloudConnection
-from dr_drills.drills.recovery import list_fenced_sites, observe_stable_states
+from dr_drills.drills.failover_tools import build_failover_tools, build_nova_power
+from dr_drills.drills.lab_access import FindLab
 from dr_drills.failover.actions.servers import STOP_DROP_IN
-from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
+from dr_drills.recovery.planning import list_fenced_sites, observe_stable_states
 from dr_drills.repair.client_probes import judge_object_stores, probe_clients
 from dr_drills.repair.stalls import VOLUME_FAULTS
 from dr_drills.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
@@ -26,14 +25,11 @@ from health.status.data_flows import FLOW_RULE_IDS
 from health.status.report import check_health
 from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.fleet import Host
-from inventories.hosts import build_host_registry
-from inventories.loading import open_inventory_for_hosts
 from inventories.units import list_units
-from playbooks.controller.connections import connect_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.budget import cloud_budget, site_timeouts
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.sites import check_site_logins
-from topology.addressing.ledger import load_address_plan
 from topology.model.releases import POSTGRESQL_HOME
 from topology.planning.cluster_state import Tristate
 
@@ -43,38 +39,27 @@ DAY_S = 86400
 
 
 class CloudInspector:
-    """Collects the state of one cloud for diagnosis.
+    """Collects the state of one cloud for diagnosis. `tools` is replaced once SSH works, if at first it did not."""
 
-    `reopen` reconnects to the cloud if no host accepted SSH earlier.
-    """
-
-    def __init__(self, reopen: Callable[[], CloudConnection], note: Callable[[Text], None]) -> None:
-        self._reopen, self._note = reopen, note
-        self.opened = opened = reopen()
-        cloud = opened.cloud
-        inventory = open_inventory_for_hosts(
-            build_host_registry(cloud, load_address_plan(cloud, opened.path)), opened.path, os.environ, note
-        )
-        self.hosts = opened.hosts or connect_hosts(inventory)
-        self._ids = inventory.deployed.servers
-        entries = {server.name: cloud.sites[server.site].openstack for server in opened.fleet.hosts}
-        self.nova = NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in self._ids.items()})
-        self._unconfirmed_apis = {name: site.openstack for name, site in cloud.sites.items()}
+    def __init__(self, deployed: DeployedCloud, find_lab: FindLab) -> None:
+        self.deployed, self._find_lab = deployed, find_lab
+        self.tools = build_failover_tools(deployed, find_lab)
+        self.hosts, self.nova = deployed.hosts, build_nova_power(deployed.inventory)
+        self._unconfirmed_apis = {name: site.openstack for name, site in deployed.cloud.sites.items()}
         self._sites_without_api: frozenset[str] = frozenset()
 
     def observe(self) -> CloudState:
         """Return the state of the cloud now. Changes nothing."""
-        cloud = self.opened
+        deployed, credentials = self.deployed, self.tools.credentials
+        cloud, variables = deployed.cloud, deployed.inventory.inventory.variables
         with ThreadPoolExecutor() as pool:
-            health = pool.submit(
-                check_health, cloud.cloud, cloud.variables, cloud.credentials, cloud_budget(cloud.cloud)
-            )
-            probes = pool.submit(probe_clients, cloud.fleet, cloud.credentials, self.hosts)
+            health = pool.submit(check_health, cloud, variables, credentials, cloud_budget(cloud))
+            probes = pool.submit(probe_clients, deployed.fleet, credentials, self.hosts)
             api_errors = pool.submit(self._probe_apis)
             hosts = self._inspect_hosts()
-            if cloud.hosts is None and any(host.report and host.is_database for host in hosts):
-                self.opened = self._reopen()
-            states = observe_stable_states(self.opened)
+            if self.tools.ssh is None and any(host.report and host.is_database for host in hosts):
+                self.tools = build_failover_tools(deployed, self._find_lab)
+            states = observe_stable_states(self.tools)
         report = health.result()
         unwritable = {host.name for host in hosts if host.report and host.report.volume_faults}
         clients = (*probes.result(), *judge_object_stores(report, unwritable))
@@ -86,7 +71,7 @@ class CloudInspector:
             )
         replicas = [copy for one in report.views if isinstance(one.view, DatabaseView) for copy in one.view.members]
         lag = {copy.host: copy.lag_bytes for copy in replicas if copy.lag_bytes is not None}
-        fenced = list_fenced_sites(self.opened)
+        fenced = list_fenced_sites(self.tools)
         readings = (item for one in report.applications for item in one.view.readings.items())
         instances = {name: reading for name, reading in readings if not isinstance(reading, Unknown)}
         # A data flow resumes by itself or needs its owner, and its far end may be away for days.
@@ -102,17 +87,17 @@ class CloudInspector:
         """
         if not self._unconfirmed_apis:
             return {}
-        errors = check_site_logins(self._unconfirmed_apis, site_timeouts(self.opened.cloud))
+        errors = check_site_logins(self._unconfirmed_apis, site_timeouts(self.deployed.cloud))
         mistakes = (one for one in errors.values() if isinstance(one, InputInvalid) and one.code != MISSING_ENTRY_CODE)
         for message in dict.fromkeys(Text(error.say("en"), error.say("zh")) for error in mistakes):
-            self._note(message)
+            self.deployed.note(message)
         down = {site: error.what for site, error in errors.items() if isinstance(error, OutsideFailed)}
         self._sites_without_api |= {site for site, error in errors.items() if isinstance(error, InputInvalid)}
         self._unconfirmed_apis = {site: self._unconfirmed_apis[site] for site in down}
         return down
 
     def _inspect_hosts(self) -> tuple[HostState, ...]:
-        servers = self.opened.fleet.hosts
+        servers = self.deployed.fleet.hosts
         self.hosts.open(server.name for server in servers)
         unreachable = self.hosts.list_login_failures()
         calls = {server: partial(self._inspect_host, server, unreachable.get(server.name)) for server in servers}
@@ -131,8 +116,9 @@ class CloudInspector:
                 error = failure.what
         server = call_parallel({place: partial(self.nova.read_status, place.name)}, NOVA_TIMEOUT_S)[place]
         status = "" if isinstance(server, Unknown) else server
-        reason, entry = error.en.removeprefix(f"{place.name}: "), self.opened.cloud.sites[place.site].openstack
-        return HostState(place, None, status, reason, self._ids.get(place.name, ""), entry)
+        reason, entry = error.en.removeprefix(f"{place.name}: "), self.deployed.cloud.sites[place.site].openstack
+        server_id = self.deployed.inventory.deployed.servers.get(place.name, "")
+        return HostState(place, None, status, reason, server_id, entry)
 
 
 def build_report_command(server: Host) -> tuple[str, ...]:

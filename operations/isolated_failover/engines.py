@@ -10,9 +10,9 @@ from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.disk import DataDirectory
 from operations.isolated_failover import mysql, postgresql, redis
 from operations.isolated_failover.hosts import IsolatedHosts
-from operations.isolated_failover.plan import PlannedTestServer
-from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.roles import RoleRunner
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
 
@@ -28,13 +28,13 @@ class IsolatedDatabase(Protocol):
 
     def list_packages(self, cloud: Cloud, service: str, needs: Iterable[ResolvedNeed], /) -> tuple[str, ...]: ...
 
-    def measure_databases(self, production: ProductionCloud, copy: PlannedTestServer) -> int:
+    def measure_databases(self, deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer) -> int:
         """Return the bytes to copy. Raises GateRefused if the DR site has no usable replica or backup."""
 
-    def start_server(self, production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None: ...
+    def start_server(self, copy: PlannedTestServer, roles: RoleRunner) -> None: ...
 
     def copy_databases(
-        self, production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts
+        self, deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer, hosts: IsolatedHosts
     ) -> Iterator[CopiedData]: ...
 
 

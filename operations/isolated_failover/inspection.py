@@ -12,8 +12,8 @@ from govcloud.files import write_atomically
 from govcloud.home import StateDirectory
 from inventories.ssh_keys import derive_public_key, generate_ssh_key
 from operations.isolated_failover.hosts import KEY_FILE, KNOWN_HOSTS_FILE, IsolatedHosts, find_site_jump
-from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS
-from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.plan import ACCESS_SERVER, CLIENT_PORTS, IsolatedFailoverPlan
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 VISITOR_ACCOUNT = "govcloud-visitor"
 OPERATOR_FOLDER = "operators"
@@ -27,14 +27,16 @@ def locate_access_folders(home: StateDirectory, run: str) -> Path:
     return home.root / "test-failovers" / home.cloud / run
 
 
-def write_access_folders(production: ProductionCloud, hosts: IsolatedHosts, ca_certificate: str, run: str) -> None:
+def write_access_folders(
+    deployed: DeployedCloud, plan: IsolatedFailoverPlan, hosts: IsolatedHosts, ca_certificate: str, run: str
+) -> None:
     """Write the SSH keys and configuration for connecting to a kept test failover. Raises OutsideFailed.
 
     The operators' key logs in to every test server. An application's key can only open a tunnel to that application.
     """
-    plan, root = production.plan, locate_access_folders(production.inventory.home, run)
+    root = locate_access_folders(deployed.home, run)
     address, target = hosts.targets[ACCESS_SERVER]
-    site_jump = find_site_jump(production.inventory, plan)
+    site_jump = find_site_jump(deployed.inventory, plan)
     access = [f"HostName {address}", *([f"ProxyJump {','.join(site_jump.hosts)}"] if site_jump else [])]
     shared = {"known_hosts": (hosts.folder / KNOWN_HOSTS_FILE).read_text(encoding="utf-8"), "ca.crt": ca_certificate}
 

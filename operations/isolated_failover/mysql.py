@@ -13,16 +13,17 @@ from inventories.dependencies import find_dependency
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import mysql
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.plan import PlannedTestServer
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.production import (
-    ProductionCloud,
     build_no_backup_error,
     build_serving_error,
     build_undeployed_error,
+    open_restore_service,
 )
 from operations.isolated_failover.roles import REPOSITORY, RoleRunner, read_role_packages
 from operations.isolated_failover.streams import build_copy_error, pipe_commands
 from operations.restore.mysql import remove_scratch, run_action
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
 from topology.model.releases import RELEASES
@@ -47,28 +48,28 @@ def list_packages(cloud: Cloud, service: str, _needs: Iterable[ResolvedNeed]) ->
     return tuple(name.format_map(release._asdict()) for name in read_role_packages("mysql"))
 
 
-def _run_at_source(production: ProductionCloud, copy: PlannedTestServer, action: str, **options: Any) -> Any:
-    return run_action(production.open_restore_service(copy.service, {}), copy.source_host, action, **options)
+def _run_at_source(deployed: DeployedCloud, copy: PlannedTestServer, action: str, **options: Any) -> Any:
+    return run_action(open_restore_service(deployed, copy.service, {}), copy.source_host, action, **options)
 
 
-def measure_databases(production: ProductionCloud, copy: PlannedTestServer) -> int:
+def measure_databases(deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer) -> int:
     """Return the bytes of the databases to copy. Raises GateRefused if the DR site has no usable replica or backup."""
-    if production.plan.source == "backup":
-        if not (backups := _run_at_source(production, copy, "backups")):
+    if plan.source == "backup":
+        if not (backups := _run_at_source(deployed, copy, "backups")):
             raise build_no_backup_error(copy.service, copy.source_host)
         return int(backups[-1]["size"])
-    found = _run_at_source(production, copy, "describe")
+    found = _run_at_source(deployed, copy, "describe")
     if found["is_serving"]:
         raise build_serving_error(copy)
-    names = [need.storage_name for need in production.plan.list_needs(copy.service)]
+    names = [need.storage_name for need in plan.list_needs(copy.service)]
     if missing := [name for name in names if name not in found["databases"]]:
         raise build_undeployed_error(copy, missing[0])
     return sum(found["databases"][name]["bytes"] for name in names)
 
 
-def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None:
+def start_server(copy: PlannedTestServer, roles: RoleRunner) -> None:
     """Start a group of one member with the production role, and with only the tested applications' accounts."""
-    registry, needs = production.inventory.registry, production.plan.list_needs(copy.service)
+    registry, needs = roles.inventory.registry, roles.plan.list_needs(copy.service)
     passwords = {need.storage_name: roles.credentials.passwords[need.secret_name] for need in needs}
     variables = mysql.variables(registry, registry.by_name[copy.source_host])
     roles.hosts.runner.run(copy.name, ("sh", "-c", PREPARE), TIMEOUT_S)
@@ -87,20 +88,22 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
     roles.run_roles(copy, ["mysql"], own)
 
 
-def copy_databases(production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+def copy_databases(
+    deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer, hosts: IsolatedHosts
+) -> Iterator[CopiedData]:
     """Copy each database of a service into the test network, and yield a summary per database. Raises GovcloudError."""
-    host, inventory, is_backup = copy.source_host, production.inventory, production.plan.source == "backup"
+    host, inventory, is_backup = copy.source_host, deployed.inventory, plan.source == "backup"
     origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
     with ExitStack() as stack:
         backup_age_s = None
         if is_backup:
-            backup_age_s = _run_at_source(production, copy, "restore-newest")
-            stack.callback(remove_scratch, production.open_restore_service(copy.service, {}), host)
-        for need in production.plan.list_needs(copy.service):
-            name, source = need.storage_name, _run_at_source(production, copy, "describe", restored=is_backup)
+            backup_age_s = _run_at_source(deployed, copy, "restore-newest")
+            stack.callback(remove_scratch, open_restore_service(deployed, copy.service, {}), host)
+        for need in plan.list_needs(copy.service):
+            name, source = need.storage_name, _run_at_source(deployed, copy, "describe", restored=is_backup)
             dump = (COMMAND, "dump", json.dumps({"database": name, "restored": is_backup}))
             load = hosts.build_command(copy.name, COMMAND, "load", json.dumps({"database": name}))
-            pipe_commands(build_root_command(*origin, dump), load, name, production.note)
+            pipe_commands(build_root_command(*origin, dump), load, name, deployed.note)
             answer = hosts.runner.run(copy.name, (COMMAND, "describe"), TIMEOUT_S).splitlines()[-1]
             before, after = source["databases"][name], json.loads(answer)["result"]["databases"][name]
             if after["tables"] != before["tables"]:

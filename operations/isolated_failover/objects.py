@@ -8,9 +8,9 @@ from pathlib import Path
 
 from dr_drills.evidence.isolated_failovers import CopiedData
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.plan import PlannedTestServer
-from operations.isolated_failover.production import ProductionCloud
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.streams import pipe_commands
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.applications import ResolvedNeed
 
 COPY_SCRIPT = Path(__file__).parent / "on_hosts" / "copy_objects.py"
@@ -23,24 +23,26 @@ def _build_argv(action: str, need: ResolvedNeed) -> tuple[str, ...]:
     return ("env", "EVENTLET_NO_GREENDNS=yes", "nice", STORE_PYTHON, "-IB", "-c", script, action, need.storage_name)
 
 
-def measure_objects(production: ProductionCloud, copy: PlannedTestServer) -> int:
+def measure_objects(deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer) -> int:
     """Return the total bytes to copy from one object store into the test network. Raises OutsideFailed."""
     return sum(
-        json.loads(production.hosts.run(copy.source_host, _build_argv("measure", need), LISTING_TIMEOUT_S))["bytes"]
-        for need in production.plan.list_needs(copy.service)
+        json.loads(deployed.hosts.run(copy.source_host, _build_argv("measure", need), LISTING_TIMEOUT_S))["bytes"]
+        for need in plan.list_needs(copy.service)
     )
 
 
-def copy_objects(production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+def copy_objects(
+    deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer, hosts: IsolatedHosts
+) -> Iterator[CopiedData]:
     """Copy each S3 account of an object store into the test network, and yield its object count and size.
 
     Raises OutsideFailed.
     """
-    inventory, host = production.inventory, copy.source_host
+    inventory, host = deployed.inventory, copy.source_host
     origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
-    for need in production.plan.list_needs(copy.service):
+    for need in plan.list_needs(copy.service):
         export = build_root_command(*origin, _build_argv("export", need))
         load = hosts.build_command(copy.name, *_build_argv("import", need))
-        pipe_commands(export, load, need.storage_name, production.note)
+        pipe_commands(export, load, need.storage_name, deployed.note)
         stored = json.loads(hosts.runner.run(copy.name, _build_argv("measure", need), LISTING_TIMEOUT_S))
         yield CopiedData(application=need.application, need=need.key, kind="objects", source_host=host, **stored)

@@ -15,12 +15,12 @@ from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.backup import list_wal_archives
 from inventories.settings.disk import DataDirectory
 from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
-from operations.isolated_failover.plan import PlannedTestServer
+from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.production import (
-    ProductionCloud,
     build_no_backup_error,
     build_serving_error,
     build_undeployed_error,
+    open_restore_service,
 )
 from operations.isolated_failover.roles import RoleRunner
 from operations.isolated_failover.streams import build_copy_error, pipe_commands
@@ -28,6 +28,7 @@ from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.scratch import open_scratch_copy
 from operations.restore.service import RestoreService
 from playbooks.controller.connections import HostConnections
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.host.database.patroni_collations import build_locale
 from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
 from topology.derived.database_packages import list_database_packages
@@ -89,18 +90,18 @@ def run_sql(runner: HostConnections, host: str, socket: str, database: str, scri
     return runner.run(host, argv, QUERY_TIMEOUT_S, f"SET search_path = pg_catalog;\n{script}")
 
 
-def measure_databases(production: ProductionCloud, copy: PlannedTestServer) -> int:
+def measure_databases(deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer) -> int:
     """Return an upper bound, in bytes, on the size of the databases to copy into the test network.
 
     Raises GateRefused if the DR site has no usable replica or backup of these databases.
     """
-    if production.plan.source == "backup":
-        backups, _ = _list_backups(_open_restore_service(production, copy), copy.source_host)
+    if plan.source == "backup":
+        backups, _ = _list_backups(_open_restore_service(deployed, copy), copy.source_host)
         return max(backups, key=lambda backup: backup.ended).size
-    cluster = json.loads(run_sql(production.hosts, copy.source_host, LIVE_SOCKET, "postgres", DESCRIBE_CLUSTER))
+    cluster = json.loads(run_sql(deployed.hosts, copy.source_host, LIVE_SOCKET, "postgres", DESCRIBE_CLUSTER))
     if not cluster["is_replica"]:
         raise build_serving_error(copy)
-    names = [need.storage_name for need in production.plan.list_needs(copy.service)]
+    names = [need.storage_name for need in plan.list_needs(copy.service)]
     if missing := [name for name in names if name not in cluster["bytes"]]:
         raise build_undeployed_error(copy, missing[0])
     return sum(cluster["bytes"][name] for name in names)
@@ -115,16 +116,16 @@ def list_packages(cloud: Cloud, service: str, needs: Iterable[ResolvedNeed]) -> 
     return (platform.postgresql_package, *list_database_packages([need.spec for need in needs], platform.postgresql))
 
 
-def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: RoleRunner) -> None:
+def start_server(copy: PlannedTestServer, roles: RoleRunner) -> None:
     """Start PostgreSQL on a test server and create an empty database for each application.
 
     Each database accepts connections only from its application's test server and from the access server.
     """
-    plan, needs = production.plan, production.plan.list_needs(copy.service)
+    cloud, plan, needs = roles.inventory.cloud, roles.plan, roles.plan.list_needs(copy.service)
     hosts, passwords = roles.hosts, roles.credentials.passwords
-    version = str(production.cloud.get_platform(copy.service).postgresql)
+    version = str(cloud.get_platform(copy.service).postgresql)
     settings = {
-        **production.cloud.services[copy.service].parameters,
+        **cloud.services[copy.service].parameters,
         "listen_addresses": copy.address,
         "max_connections": sum(need.spec.connections + AGENT_CONNECTIONS for need in needs) + SPARE_CONNECTIONS,
         "ssl": "on",
@@ -171,22 +172,24 @@ def start_server(production: ProductionCloud, copy: PlannedTestServer, roles: Ro
     run_sql(hosts.runner, copy.name, LIVE_SOCKET, "postgres", "".join(one.as_string() for one in script))
 
 
-def copy_databases(production: ProductionCloud, copy: PlannedTestServer, hosts: IsolatedHosts) -> Iterator[CopiedData]:
+def copy_databases(
+    deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer, hosts: IsolatedHosts
+) -> Iterator[CopiedData]:
     """Copy each database of a service into the test network, and yield a summary per database. Raises GovcloudError."""
-    with _open_source(production, copy) as source:
-        for need in production.plan.list_needs(copy.service):
-            yield _copy_database(production, source, need, copy, hosts)
+    with _open_source(deployed, plan, copy) as source:
+        for need in plan.list_needs(copy.service):
+            yield _copy_database(deployed, source, need, copy, hosts)
 
 
 def _copy_database(
-    production: ProductionCloud,
+    deployed: DeployedCloud,
     source: DatabaseSource,
     need: ResolvedNeed,
     copy: PlannedTestServer,
     hosts: IsolatedHosts,
 ) -> CopiedData:
     name = need.storage_name
-    before = json.loads(run_sql(production.hosts, source.host, source.socket, name, DESCRIBE_DATABASE))
+    before = json.loads(run_sql(deployed.hosts, source.host, source.socket, name, DESCRIBE_DATABASE))
     install = sql.SQL("CREATE EXTENSION IF NOT EXISTS {} SCHEMA {} CASCADE;\n")
     extensions = [install.format(*map(sql.Identifier, pair)).as_string() for pair in before["extensions"].items()]
     zone = sql.SQL("ALTER DATABASE {} SET timezone = {};\n").format(sql.Identifier(name), before["time_zone"])
@@ -196,8 +199,8 @@ def _copy_database(
     # That role may not comment on an extension that the superuser has installed.
     load = [*AS_POSTGRES, "pg_restore", "--exit-on-error", "--no-owner", "--no-acl", "--no-publications"]
     load += ("--no-tablespaces", *(["--no-comments"] if extensions else []), "-U", name, "-d", name)
-    origin = production.inventory.registry.by_name[source.host].address, production.inventory.ssh_targets[source.host]
-    pipe_commands(build_root_command(*origin, dump), hosts.build_command(copy.name, *load), name, production.note)
+    origin = deployed.inventory.registry.by_name[source.host].address, deployed.inventory.ssh_targets[source.host]
+    pipe_commands(build_root_command(*origin, dump), hosts.build_command(copy.name, *load), name, deployed.note)
     after = json.loads(run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, DESCRIBE_DATABASE))
     if after["tables"] != before["tables"]:
         raise build_copy_error(name, f"the source had {before['tables']} tables, but the copy has {after['tables']}")
@@ -213,24 +216,26 @@ def _copy_database(
 
 
 @contextmanager
-def _open_source(production: ProductionCloud, copy: PlannedTestServer) -> Iterator[DatabaseSource]:
+def _open_source(
+    deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer
+) -> Iterator[DatabaseSource]:
     """Yield the server to dump from: the DR replica, or a temporary instance restored from the DR site's backups."""
     host = copy.source_host
-    if production.plan.source == "replica":
+    if plan.source == "replica":
         yield DatabaseSource(host, LIVE_SOCKET)
         return
-    service = _open_restore_service(production, copy)
-    began = float(production.hosts.run(host, ("date", "+%s.%N"), QUERY_TIMEOUT_S))
+    service = _open_restore_service(deployed, copy)
+    began = float(deployed.hosts.run(host, ("date", "+%s.%N"), QUERY_TIMEOUT_S))
     backups, head = _list_backups(service, host)
     with open_scratch_copy(service, host, backups, None, head) as scratch:
         ended = next(backup.ended for backup in backups if backup.label == scratch.backup)
         yield DatabaseSource(host, scratch.socket, began, ended)
 
 
-def _open_restore_service(production: ProductionCloud, copy: PlannedTestServer) -> RestoreService:
-    inventory, host = production.inventory, copy.source_host
+def _open_restore_service(deployed: DeployedCloud, copy: PlannedTestServer) -> RestoreService:
+    inventory, host = deployed.inventory, copy.source_host
     stanzas = [stanza for where, stanza in list_wal_archives(inventory.registry, copy.service) if where == host]
-    return production.open_restore_service(copy.service, {host: sorted(stanzas, key=lambda one: one == copy.service)})
+    return open_restore_service(deployed, copy.service, {host: sorted(stanzas, key=lambda one: one == copy.service)})
 
 
 def _list_backups(service: RestoreService, host: str) -> tuple[list[BaseBackup], WalHead]:

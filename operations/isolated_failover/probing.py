@@ -16,11 +16,10 @@ from health.probes.transaction import Presence, TransactionProbe
 from health.smoke_tests.application_records import create_mark
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.components import ProxyEndpoint
-from inventories.fleet import Fleet
 from operations.isolated_failover.credentials import IsolatedCredentials
 from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan
-from operations.isolated_failover.production import ProductionCloud
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.applications import DeclaredApplication
 
 PROBE_TIMEOUT_S, RETRY_INTERVAL_S = 60.0, 2.0
@@ -42,24 +41,27 @@ def redirect_application(deployed: DeployedApplication, plan: IsolatedFailoverPl
 
 
 def probe_application(
-    production: ProductionCloud, application: DeclaredApplication, hosts: IsolatedHosts, keys: IsolatedCredentials
+    deployed: DeployedCloud,
+    plan: IsolatedFailoverPlan,
+    application: DeclaredApplication,
+    hosts: IsolatedHosts,
+    keys: IsolatedCredentials,
 ) -> tuple[IsolatedVerdict, Text | None]:
     """Probe an application's running test instance. Return the verdict and, unless it is a pass, the reason."""
-    known = Fleet.from_variables(production.inventory.inventory.variables).list_applications()
-    deployed = next((one for one in known if one.name == application.name), None)
-    if deployed is None:
+    known = next((one for one in deployed.fleet.list_applications() if one.name == application.name), None)
+    if known is None:
         return "unknown", UNVERIFIED
-    deployed = redirect_application(deployed, production.plan)
+    tested = redirect_application(known, plan)
 
     def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
         return run_with_limits(hosts.build_command(host, *argv), stdin, seconds)
 
     credentials = ProbeCredentials(keys.ca_certificate, passwords=keys.passwords)
-    probe = TransactionProbe(deployed, credentials, run_on_host, warm_up_s=WARM_UP_S)
+    probe = TransactionProbe(tested, credentials, run_on_host, warm_up_s=WARM_UP_S)
     steps = application.spec.probe
     writes = bool(steps and steps.write and steps.read)
     for _ in poll(PROBE_TIMEOUT_S, RETRY_INTERVAL_S):
-        if (problem := find_probe_problem(probe, deployed.instances[0], writes=writes)) is None:
+        if (problem := find_probe_problem(probe, tested.instances[0], writes=writes)) is None:
             is_verified = writes or (application.spec.data == "none" and bool(steps and steps.ready))
             return ("pass", None) if is_verified else ("unknown", UNVERIFIED)
     return "fail", problem

@@ -1,38 +1,17 @@
-"""Access to the production cloud from which a test failover copies its data."""
+"""Opens the production services from which a test failover copies its data, and says why one cannot be used."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
-from pathlib import Path
-
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-from inventories.loading import LoadedInventory
-from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
+from operations.isolated_failover.plan import PlannedTestServer
 from operations.restore.service import RestoreService
-from playbooks.controller.connections import HostConnections
-from topology.model import Cloud
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 
-@dataclass(frozen=True)
-class ProductionCloud:
-    """The production cloud's inventory and SSH access, with the test failover's plan. `digest` is the topology hash."""
-
-    path: Path
-    digest: str
-    inventory: LoadedInventory
-    hosts: HostConnections
-    plan: IsolatedFailoverPlan
-    note: Callable[[Text], None]
-
-    @property
-    def cloud(self) -> Cloud:
-        return self.inventory.cloud
-
-    def open_restore_service(self, service: str, stanzas: dict[str, list[str]]) -> RestoreService:
-        access = self.inventory.home, self.inventory, self.hosts
-        return RestoreService(service, self.path, self.cloud, self.digest, *access, stanzas, self.note)
+def open_restore_service(deployed: DeployedCloud, service: str, stanzas: dict[str, list[str]]) -> RestoreService:
+    access = deployed.home, deployed.inventory, deployed.hosts
+    return RestoreService(service, deployed.path, deployed.cloud, deployed.digest, *access, stanzas, deployed.note)
 
 
 def build_serving_error(copy: PlannedTestServer) -> GateRefused:

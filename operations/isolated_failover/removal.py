@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -19,12 +18,12 @@ from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.local import LOCK
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from govcloud.errors import GateRefused, GovcloudError, Interrupted
-from govcloud.home import StateDirectory, get_state_directory
+from govcloud.home import StateDirectory
 from govcloud.locks import try_lock
 from govcloud.text import Text
-from inventories.hosts import build_host_registry
 from operations.isolated_failover.inspection import locate_access_folders
 from operations.isolated_failover.record import IsolatedRunRecord, error_to_stored_message, upload_test_records
+from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.isolated_network.api import OpenStackSiteApi, SiteApi
 from stacks.isolated_network.resources import (
     NetworkLease,
@@ -33,8 +32,6 @@ from stacks.isolated_network.resources import (
     remove_isolated_resources,
 )
 from stacks.store.sharing import try_pull_state
-from topology.addressing.ledger import load_address_plan
-from topology.load import load_cloud
 from topology.model import Cloud, SiteRole
 
 LEASE_DURATION = timedelta(minutes=3)
@@ -134,16 +131,13 @@ def connect_to_site(cloud: Cloud, site: str) -> SiteApi:
     return OpenStackSiteApi(site, cloud.sites[site].openstack, cloud.sites[site].limits.api)
 
 
-def remove_test_failovers(path: Path, note: Callable[[Text], None], *, with_kept: bool) -> RemovalOutcome:
+def remove_test_failovers(deployed: DeployedCloud, *, with_kept: bool) -> RemovalOutcome:
     """Remove leftover tests at every DR site. With `with_kept`, a test that is still running counts as an error."""
-    cloud = load_cloud(path)
-    home = get_state_directory(cloud.name, os.environ)
+    cloud, home, note = deployed.cloud, deployed.home, deployed.note
     try_pull_state(home, note)
 
     def find_replicas() -> ReplicationTargets:
-        return load_journal_replicas(
-            path, build_host_registry(cloud, load_address_plan(cloud, path)), note
-        ).heads_only()
+        return load_journal_replicas(deployed.path, deployed.registry, deployed.note).heads_only()
 
     remover, total = LeftoverRemover(home, find_replicas, note), RemovalOutcome()
     for site in _list_test_sites(cloud, list_unremoved_tests(home)):
@@ -161,18 +155,18 @@ def remove_test_failovers(path: Path, note: Callable[[Text], None], *, with_kept
     return total
 
 
-def remove_overdue_tests(path: Path, cloud: Cloud, note: Callable[[Text], None]) -> None:
+def remove_overdue_tests(deployed: DeployedCloud) -> None:
     """Delete the test failovers that are recorded as overdue or abandoned. Failures are printed, not raised.
 
     Other drill commands call this. It contacts OpenStack only if there is such a test.
     """
-    home, now = get_state_directory(cloud.name, os.environ), datetime.now(UTC)
+    home, now = deployed.home, datetime.now(UTC)
     if any(
         one.is_removal_due(now) or (one.resources == "present" and is_local_controller_alive(home, one.run) is False)
         for one in list_unremoved_tests(home)
     ):
-        for error in remove_test_failovers(path, note, with_kept=False).errors:
-            note(Text(error.say("en"), error.say("zh")))
+        for error in remove_test_failovers(deployed, with_kept=False).errors:
+            deployed.note(Text(error.say("en"), error.say("zh")))
 
 
 def _list_test_sites(cloud: Cloud, records: Sequence[IsolatedFailoverResult]) -> Iterator[str]:

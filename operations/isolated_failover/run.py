@@ -8,13 +8,12 @@ import shutil
 import signal
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from pathlib import Path
 
-from dr_drills.drills.cloud import CloudConnection, connect_to_cloud
+from dr_drills.drills.failover_tools import FailoverTools, build_failover_tools
 from dr_drills.drills.guards.policy import require_test_failover_permitted
 from dr_drills.drills.guards.stop_switch import StopRequest, open_stop_switch, watch_stop_switch
 from dr_drills.drills.lab_access import FindLab
@@ -45,17 +44,15 @@ from operations.isolated_failover.lease import acquire_site_lease, hold_lease
 from operations.isolated_failover.network_spec import build_network_spec
 from operations.isolated_failover.objects import measure_objects
 from operations.isolated_failover.phases import PreparedTest, build_isolated_network
+from operations.isolated_failover.plan import IsolatedFailoverPlan
 from operations.isolated_failover.planner import plan_isolated_failover
-from operations.isolated_failover.production import ProductionCloud
 from operations.isolated_failover.record import IsolatedRunRecord, list_untested, upload_test_records
 from operations.isolated_failover.removal import LeftoverRemover, build_busy_error, connect_to_site
-from playbooks.controller.connections import connect_hosts
+from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
 from stacks.isolated_network.build import write_lease
 from stacks.isolated_network.quota import require_quota
 from stacks.isolated_network.resources import NetworkLease, remove_isolated_resources
-
-NoteCallback = Callable[[Text], None]
 
 
 @dataclass(frozen=True)
@@ -103,59 +100,54 @@ class RunAborter:
 
 
 def run_isolated_failover(
-    path: Path, request: IsolatedFailoverRequest, find_lab: FindLab, note: NoteCallback
+    deployed: DeployedCloud, request: IsolatedFailoverRequest, find_lab: FindLab
 ) -> IsolatedRunRecord:
     """Run a test failover and return its final record, which includes any errors that occurred during the test.
 
     Raises GovcloudError if a precondition fails. In that case nothing was created or recorded.
     """
-    connection = connect_to_cloud(path, find_lab, note)
-    inventory, is_production = connection.inventory, connection.lab is None
-    with closing(connection.hosts or connect_hosts(inventory)) as hosts:
-        plan = plan_isolated_failover(inventory.registry, request.applications, request.source)
-        names = [application.name for application in plan.applications]
-        require_test_failover_permitted(connection, names, production=is_production)
-        test = _prepare_test(
-            ProductionCloud(path, connection.digest, inventory, hosts, plan, note), connection, request
-        )
-        run, aborter = test.spec.run, RunAborter()
+    tools = build_failover_tools(deployed, find_lab)
+    is_production = tools.lab is None
+    plan = plan_isolated_failover(deployed.inventory.registry, request.applications, request.source)
+    require_test_failover_permitted(tools, [one.name for one in plan.applications], production=is_production)
+    test = _prepare_test(tools, plan, request)
+    run, aborter = test.spec.run, RunAborter()
 
-        def stop(stop_request: StopRequest) -> None:
-            aborter.abort(GateRefused(stop_request.describe(), code="drills-stopped", where=run))
+    def stop(stop_request: StopRequest) -> None:
+        aborter.abort(GateRefused(stop_request.describe(), code="drills-stopped", where=run))
 
-        result = _create_result(test, is_production=is_production)
-        facts = result.model_dump(mode="json", include={"cloud", "environment", "operator", "topology_sha256"})
-        folder, heads = locate_isolated_failover(inventory.home, run), get_journal_replicas(connection).heads_only()
-        with (
-            watch_stop_switch(open_stop_switch(connection), run, stop, production=is_production),
-            Journal.begin(folder, run, facts, targets=heads) as journal,
-        ):
-            record = IsolatedRunRecord(inventory.home, result, journal, note)
-            # A signal during the removal is delivered afterwards, when there is nothing left to interrupt.
-            with suppress(KeyboardInterrupt), allow_interrupts(0):
-                run_and_remove(test, record, aborter, partial(_run_phases, test, record, aborter, keep=request.keep))
-    upload_test_records(inventory.home, note)
+    result = _create_result(test, is_production=is_production)
+    facts = result.model_dump(mode="json", include={"cloud", "environment", "operator", "topology_sha256"})
+    folder, heads = locate_isolated_failover(deployed.home, run), get_journal_replicas(tools).heads_only()
+    with (
+        watch_stop_switch(open_stop_switch(tools), run, stop, production=is_production),
+        Journal.begin(folder, run, facts, targets=heads) as journal,
+    ):
+        record = IsolatedRunRecord(deployed.home, result, journal, deployed.note)
+        # A signal during the removal is delivered afterwards, when there is nothing left to interrupt.
+        with suppress(KeyboardInterrupt), allow_interrupts(0):
+            run_and_remove(test, record, aborter, partial(_run_phases, test, record, aborter, keep=request.keep))
+    upload_test_records(deployed.home, deployed.note)
     return record
 
 
-def _prepare_test(
-    production: ProductionCloud, connection: CloudConnection, request: IsolatedFailoverRequest
-) -> PreparedTest:
+def _prepare_test(tools: FailoverTools, plan: IsolatedFailoverPlan, request: IsolatedFailoverRequest) -> PreparedTest:
     """Clean up earlier test failovers, and check the bundle, data sources and quota without creating resources."""
-    cloud, plan, inventory, note = production.cloud, production.plan, production.inventory, production.note
-    topology_dir = production.path if production.path.is_dir() else production.path.parent
+    deployed = tools.deployed
+    cloud, inventory, note = deployed.cloud, deployed.inventory, deployed.note
+    topology_dir = deployed.path if deployed.path.is_dir() else deployed.path.parent
     api = connect_to_site(cloud, plan.site)
-    remover = LeftoverRemover(inventory.home, lambda: get_journal_replicas(connection).heads_only(), note)
+    remover = LeftoverRemover(inventory.home, lambda: get_journal_replicas(tools).heads_only(), note)
     earlier = remover.remove_tests(api, with_kept=False)
     for error in (*earlier.errors, *(build_busy_error(run, lease) for run, lease in earlier.remaining.items())):
         raise error
     if (bundle := find_bundle(cloud, topology_dir)) is None:
-        raise bundle_missing_error(production.path)
+        raise bundle_missing_error(deployed.path)
     sizes = {
-        copy.service: get_database_engine(cloud, copy.service).measure_databases(production, copy)
+        copy.service: get_database_engine(cloud, copy.service).measure_databases(deployed, plan, copy)
         for copy in plan.list_copies("database")
     }
-    sizes |= {copy.service: measure_objects(production, copy) for copy in plan.list_copies("store")}
+    sizes |= {copy.service: measure_objects(deployed, plan, copy) for copy in plan.list_copies("store")}
     now, key, folder = datetime.now(UTC), generate_ssh_key(), own_process_dir(inventory.folder)
     write_private(folder / KEY_FILE, key)
     spec = build_network_spec(
@@ -169,14 +161,14 @@ def _prepare_test(
         public_key=derive_public_key(key),
     )
     require_quota(api, spec)
-    credentials = create_credentials(cloud, plan, connection.credentials.passwords)
+    credentials = create_credentials(cloud, plan, tools.credentials.passwords)
     if stored := open_vault(inventory, os.environ, note).read(()):
         credentials = replace(credentials, time_zones=choose_time_zones(inventory.registry, stored))
-    return PreparedTest(production, api, spec, credentials, bundle, folder)
+    return PreparedTest(deployed, plan, api, spec, credentials, bundle, folder)
 
 
 def _create_result(test: PreparedTest, *, is_production: bool) -> IsolatedFailoverResult:
-    plan = test.production.plan
+    plan = test.plan
     return IsolatedFailoverResult(
         run=test.spec.run,
         cloud=test.spec.cloud,
@@ -184,7 +176,7 @@ def _create_result(test: PreparedTest, *, is_production: bool) -> IsolatedFailov
         environment="production" if is_production else "lab",
         source=plan.source,
         operator=test.spec.operator,
-        topology_sha256=test.production.digest,
+        topology_sha256=test.deployed.digest,
         began=datetime.now(UTC),
         deadline=test.spec.deadline,
         applications=[IsolatedApplicationResult(name=application.name) for application in plan.applications],
@@ -235,7 +227,7 @@ def _build_leftovers_error(error: GovcloudError) -> OutcomeUnknown:
 
 
 def _run_phases(test: PreparedTest, record: IsolatedRunRecord, aborter: RunAborter, *, keep: bool) -> None:
-    spec, production = test.spec, test.production
+    spec, deployed = test.spec, test.deployed
     overdue = OutcomeUnknown(
         Text("the test reached its deadline before it finished", "测试未完成即已到达截止时间"),
         code="test-failover-deadline-reached",
@@ -243,7 +235,7 @@ def _run_phases(test: PreparedTest, record: IsolatedRunRecord, aborter: RunAbort
         fix=Text("run it again with a longer --deadline", "请加大 --deadline 后重新执行"),
     )
     record.save(EventKind.STEP_INTENT, "create", mark=spec.mark, servers=[server.name for server in spec.servers])
-    upload_test_records(record.home, production.note)
+    upload_test_records(record.home, deployed.note)
     network_id = acquire_site_lease(test.api, spec)
     with (
         hold_lease(test.api, spec, network_id, partial(aborter.abort, overdue)),
@@ -252,7 +244,7 @@ def _run_phases(test: PreparedTest, record: IsolatedRunRecord, aborter: RunAbort
         network.verify_isolation()
         network.bring_up_applications()
         if keep:
-            write_access_folders(production, network.hosts, test.credentials.ca_certificate, spec.run)
+            write_access_folders(deployed, test.plan, network.hosts, test.credentials.ca_certificate, spec.run)
     if keep:
         with allow_interrupts(0):
             record.save(EventKind.STEP_INTENT, "keep")

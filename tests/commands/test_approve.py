@@ -13,10 +13,10 @@ import pytest
 
 import topology
 from commands.approve import write_approval
-from dr_drills.drills import recovery
 from dr_drills.drills.planning import DrillOptions
 from dr_drills.evidence.approvals.approval import read_approval
 from dr_drills.failover.observe.loss import DataLossEstimate
+from dr_drills.recovery import planning
 from govcloud.console import Console
 from govcloud.errors import GovcloudError
 from tests.commands.recover import test_run
@@ -41,12 +41,12 @@ def city(tmp_path, monkeypatch):
     shutil.copy(QUANZHOU, PATH)
     shutil.copytree(Path(topology.__path__[0]) / "images", "images")
     create_approvers(tmp_path, PATH, ["li.na"])["li.na"].rename("li.na.key")
-    monkeypatch.setattr(test_run.CONNECTION, "digest", read(PATH).digest)
+    monkeypatch.setattr(test_run.DEPLOYED, "digest", read(PATH).digest)
     return FakeInspector(ModelCloud.from_truth(STATES["city-lost"][0]), tmp_path / "operator", monkeypatch)
 
 
 def plan(city, monkeypatch, newest=NEWEST, **options):
-    monkeypatch.setattr(recovery, "_estimate_data_loss", lambda *_: newest and DataLossEstimate(newest))
+    monkeypatch.setattr(planning, "_estimate_data_loss", lambda *_: newest and DataLossEstimate(newest))
     output = city.recover(plan_only=True, as_json=True, drill_options=DrillOptions(**options))[1]
     return json.loads(output)["way_out"]
 

@@ -57,6 +57,7 @@ def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
         "faults",
         "incidents",
         "drills",
+        "recovery",
         "coverage",
         "papers",
         "handbook",

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 
-from dr_drills.drills.cloud import CloudConnection
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.guards.capacity import list_degraded_applications, list_shortages, list_stale_replicas
 from dr_drills.drills.guards.stop_switch import open_stop_switch
-from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.planning import PlannedRun
 from govcloud.errors import GateRefused
 from govcloud.polling import poll
 from govcloud.text import MAX_CHOICES, Text, abbreviate_names
@@ -24,7 +23,6 @@ from topology.derived.rehearsals import (
     describe_blackout,
     find_blackout,
     find_next_blackout_start,
-    find_stop_limit_s,
     list_missing_consents,
     list_target_services,
     list_test_failover_subjects,
@@ -34,11 +32,6 @@ from topology.model.rehearsals import DrillKind
 from topology.planning.steps import StepAction
 from topology.review.drills import format_local_time
 
-__all__ = [
-    "Permit", "estimate_duration", "find_stop_limit_s", "list_refusals", "require_permitted",
-    "require_test_failover_permitted",
-]  # fmt: skip
-
 RESERVE_S = 330.0
 """The time allowed beyond a drill's predicted steps: for the baseline, and for the healed servers to rejoin."""
 HEALTH_TIMEOUT_S = 5.0
@@ -47,69 +40,53 @@ REPLICA_SYNC_WAIT_S = 5.0
 _LONGEST_RUN = timedelta(days=7)
 
 
-@dataclass(frozen=True)
-class Permit:
-    """The deadline and the outage limits of a drill that may start. Both are empty in a lab or without faults.
+def require_permitted(planned: PlannedRun, *, production: bool, now: datetime | None = None) -> datetime | None:
+    """Check that a drill may start now. Raises GateRefused for the first failed check.
 
-    `ends_at` is when the drill window closes or a blackout begins. `stop_limits_s` has the longest outage that each
-    affected service and application accepts.
+    In a lab only the stop switch applies. For faults on production, returns the deadline for undoing them, if any: the
+    end of the drill window or the start of a blackout.
     """
-
-    ends_at: datetime | None = None
-    stop_limits_s: Mapping[str, float] = field(default_factory=dict)
-
-
-def require_permitted(planned: PlannedDrill, *, production: bool, now: datetime | None = None) -> Permit:
-    """Check that a drill may start now, and return its limits. Raises GateRefused for the first failed check.
-
-    A recovery is always permitted. In a lab only the stop switch applies.
-    """
-    if planned.resolved.scenario.is_recovery:
-        return Permit()
     if not production:
-        open_stop_switch(planned.connection).require_not_set(production=False)
-        return Permit()
-    now, cloud = now or datetime.now(UTC), planned.connection.cloud
+        open_stop_switch(planned.tools).require_not_set(production=False)
+        return None
+    now, cloud = now or datetime.now(UTC), planned.deployed.cloud
     if refusal := next(_iter_refusals(planned, now), None):
         raise refusal
     if not planned.resolved.faults:
-        return Permit()
+        return None
     ends = (_find_window(cloud, now)[0], find_next_blackout_start(cloud, now, now + _LONGEST_RUN))
-    return Permit(
-        min((end for end in ends if end and end != NEVER), default=None),
-        {name: find_stop_limit_s(cloud, name) for name in sorted(_list_affected(compute_impact(planned)))},
-    )
+    return min((end for end in ends if end and end != NEVER), default=None)
 
 
-def list_refusals(planned: PlannedDrill, now: datetime | None = None) -> list[GateRefused]:
+def list_refusals(planned: PlannedRun, now: datetime | None = None) -> list[GateRefused]:
     """Return every reason for which a drill would be refused on production now."""
-    return [] if planned.resolved.scenario.is_recovery else list(_iter_refusals(planned, now or datetime.now(UTC)))
+    return list(_iter_refusals(planned, now or datetime.now(UTC)))
 
 
 def require_test_failover_permitted(
-    connection: CloudConnection, applications: Sequence[str], *, production: bool, now: datetime | None = None
+    tools: FailoverTools, applications: Sequence[str], *, production: bool, now: datetime | None = None
 ) -> None:
     """Raise GateRefused if an isolated test failover may not start.
 
     Drill windows do not apply, because the test does not affect production clients.
     """
     if production:
-        cloud, now = connection.cloud, now or datetime.now(UTC)
+        cloud, now = tools.deployed.cloud, now or datetime.now(UTC)
         impact: DrillImpact = {"test-failover": list_test_failover_subjects(cloud, applications)}
         for refusal in (*_check_consents(cloud, impact), *_check_blackouts(cloud, now, now)):
             raise refusal
-    open_stop_switch(connection).require_not_set(production=production)
+    open_stop_switch(tools).require_not_set(production=production)
 
 
-def estimate_duration(planned: PlannedDrill) -> timedelta:
+def estimate_duration(planned: PlannedRun) -> timedelta:
     """Return how long a drill should be expected to take, until the cloud has its full redundancy again."""
     faults_s = max((fault.after_s + (fault.lasts_s or 0.0) for fault in planned.resolved.faults), default=0.0)
     return timedelta(seconds=faults_s + planned.predicted_s + planned.resolved.hold_s + RESERVE_S)
 
 
-def compute_impact(planned: PlannedDrill) -> DrillImpact:
+def compute_impact(planned: PlannedRun) -> DrillImpact:
     """Return the services and applications that a drill affects, directly or as dependents, by kind of failure."""
-    cloud, direct = planned.connection.cloud, dict[DrillKind, set[str]]()
+    cloud, direct = planned.deployed.cloud, dict[DrillKind, set[str]]()
     for fault in planned.resolved.faults:
         names = direct.setdefault(classify_fault(fault.fault, fault.kind), set())
         names |= list_target_services(cloud, fault.kind, fault.name) | {one.service for one in planned.steps}
@@ -119,13 +96,9 @@ def compute_impact(planned: PlannedDrill) -> DrillImpact:
     return add_dependents(cloud, direct)
 
 
-def _list_affected(impact: DrillImpact) -> set[str]:
-    return {name for names in impact.values() for name in names}
-
-
-def _iter_refusals(planned: PlannedDrill, now: datetime) -> Iterator[GateRefused]:
+def _iter_refusals(planned: PlannedRun, now: datetime) -> Iterator[GateRefused]:
     """Yield each reason to refuse a drill. Offline checks come first; the stop switch is read last, to be current."""
-    cloud, end = planned.connection.cloud, now + estimate_duration(planned)
+    cloud, end = planned.deployed.cloud, now + estimate_duration(planned)
     yield from _check_data_loss(planned)
     yield from _check_blackouts(cloud, now, end)
     if planned.resolved.faults:
@@ -133,12 +106,12 @@ def _iter_refusals(planned: PlannedDrill, now: datetime) -> Iterator[GateRefused
         yield from _check_enabled(cloud)
         yield from _check_consents(cloud, impact)
         yield from _check_window(cloud, now, end)
-        yield from _check_capacity(planned, _list_affected(impact))
-    if refusal := open_stop_switch(planned.connection).find_refusal(production=True):
+        yield from _check_capacity(planned, {name for names in impact.values() for name in names})
+    if refusal := open_stop_switch(planned.tools).find_refusal(production=True):
         yield refusal
 
 
-def _check_data_loss(planned: PlannedDrill) -> Iterator[GateRefused]:
+def _check_data_loss(planned: PlannedRun) -> Iterator[GateRefused]:
     scenario = planned.resolved.scenario
     forces_quorum = any(one.step.rule.action is StepAction.FORCE_STORE for one in planned.steps)
     if scenario.expect.rows != "none" or planned.needs_second_person or forces_quorum:
@@ -230,8 +203,8 @@ def _check_window(cloud: Cloud, now: datetime, end: datetime) -> Iterator[GateRe
     yield GateRefused(what, code="rehearsal-window-too-short", where="rehearsals.windows", fix=fix)
 
 
-def _check_capacity(planned: PlannedDrill, affected: Collection[str]) -> Iterator[GateRefused]:
-    connection, cloud = planned.connection, planned.connection.cloud
+def _check_capacity(planned: PlannedRun, affected: Collection[str]) -> Iterator[GateRefused]:
+    tools, cloud = planned.tools, planned.deployed.cloud
     if shortages := list(list_shortages(cloud, planned.resolved.faults)):
         yield GateRefused(
             _add_details(
@@ -246,11 +219,11 @@ def _check_capacity(planned: PlannedDrill, affected: Collection[str]) -> Iterato
             ),
         )
     for _ in poll(REPLICA_SYNC_WAIT_S, 1.0):
-        if not (problems := list(list_stale_replicas(cloud, connection.observer.observe_all(), affected))):
+        if not (problems := list(list_stale_replicas(cloud, tools.observer.observe_all(), affected))):
             break
     if any(one.name in affected for one in list_applications(cloud)):
         budget = uniform_budget(cloud.sites, HEALTH_TIMEOUT_S)
-        findings = check_health(cloud, connection.variables, connection.credentials, budget).findings
+        findings = check_health(cloud, tools.deployed.inventory.inventory.variables, tools.credentials, budget).findings
         problems += list_degraded_applications(cloud, findings, affected)
     if problems:
         yield GateRefused(

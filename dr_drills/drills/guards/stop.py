@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,13 +12,9 @@ from dr_drills.drills.guards.stop_switch import POLL_INTERVAL_S, StopRequest, St
 from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.drills.runs import get_drills_directory
 from govcloud.errors import GovcloudError, OutcomeUnknown
-from govcloud.home import get_state_directory
 from govcloud.polling import poll
 from govcloud.text import Text
-from inventories.hosts import build_host_registry
-from topology.addressing.ledger import load_address_plan
-from topology.load import load_cloud
-from topology.model import Cloud
+from playbooks.controller.deployed_cloud import DeployedCloud
 
 Note = Callable[[Text], None]
 
@@ -66,17 +61,15 @@ class StopResult:
         return problems
 
 
-def connect_stop_switch(cloud: Cloud, path: Path, note: Note) -> StopSwitch:
+def connect_stop_switch(deployed: DeployedCloud) -> StopSwitch:
     """Return a cloud's stop switch (the flag of `drill stop`). Without the cloud's credentials, it is local only."""
-    hosts = build_host_registry(cloud, load_address_plan(cloud, path))
-    return StopSwitch(get_state_directory(cloud.name, os.environ), load_journal_replicas(path, hosts, note).stores)
+    return StopSwitch(deployed.home, load_journal_replicas(deployed.path, deployed.registry, deployed.note).stores)
 
 
-def stop_drills(path: Path, reason: str, stall_s: float, note: Note) -> StopResult:
+def stop_drills(deployed: DeployedCloud, reason: str, stall_s: float) -> StopResult:
     """Request that all drills stop, and wait until they have ended or made no progress for `stall_s` seconds."""
-    cloud, request = load_cloud(path), StopRequest.create(reason)
-    state_directory = get_state_directory(cloud.name, os.environ)
-    drills_folder, local = get_drills_directory(state_directory), StopSwitch(state_directory, ())
+    request, note = StopRequest.create(reason), deployed.note
+    drills_folder, local = get_drills_directory(deployed.home), StopSwitch(deployed.home, ())
     seen = observe_drills(local.folder, drills_folder, None).running
     local_error = None
     try:
@@ -84,7 +77,7 @@ def stop_drills(path: Path, reason: str, stall_s: float, note: Note) -> StopResu
         local.store_locally(request)
     except OSError as error:
         local_error = error
-    switch = connect_stop_switch(cloud, path, note)
+    switch = connect_stop_switch(deployed)
     unshared = switch.share([request])
     if unshared and local_error:
         raise local_error

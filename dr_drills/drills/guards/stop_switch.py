@@ -16,9 +16,10 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from pathlib import Path
 from threading import Event, Thread
-from typing import Any, Protocol
+from typing import Any
 from uuid import uuid4
 
+from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.guards.running import register_running_drill
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.clock import format_utc_now
@@ -31,9 +32,7 @@ from govcloud.parallel import Unknown, call_parallel
 from govcloud.polling import poll
 from govcloud.text import Text, make_printable
 from govcloud.times import format_time
-from health.probes.credentials import ProbeCredentials
 from health.probes.etcd import encode_base64
-from inventories.fleet import Fleet
 
 STOP_PREFIX = f"{DRILLS_PREFIX}stop/"
 REQUESTS_PREFIX, LIFTS_PREFIX = f"{STOP_PREFIX}requests/", f"{STOP_PREFIX}lifts/"
@@ -230,21 +229,8 @@ def _read_text(file: Path) -> str:
         return ""
 
 
-class ConnectedCloud(Protocol):
-    """The parts of a connection to a cloud that the stop switch needs."""
-
-    @property
-    def state_directory(self) -> StateDirectory: ...
-
-    @property
-    def fleet(self) -> Fleet: ...
-
-    @property
-    def credentials(self) -> ProbeCredentials: ...
-
-
-def open_stop_switch(connection: ConnectedCloud) -> StopSwitch:
-    return StopSwitch(connection.state_directory, build_etcd_clients(connection.fleet, connection.credentials))
+def open_stop_switch(tools: FailoverTools) -> StopSwitch:
+    return StopSwitch(tools.deployed.home, build_etcd_clients(tools.deployed.fleet, tools.credentials))
 
 
 @dataclass

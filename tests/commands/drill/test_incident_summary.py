@@ -11,7 +11,7 @@ from rich.cells import cell_len
 from commands.drill.live import DrillProgressPrinter
 from commands.drill.run import report_run
 from commands.drill.tables import run_rows
-from dr_drills.drills.active_run import DrillResult
+from dr_drills.drills.active_run import RunResult
 from dr_drills.drills.runs import RecordedRun
 from dr_drills.evidence.report.assemble import build_drill_report
 from govcloud.console import Console
@@ -22,7 +22,7 @@ from tests.dr_drills.evidence.report.runs import site_lost
 def show(events, lang):
     out = io.StringIO()
     console, report = Console(lang, out=out, err=out), build_drill_report(events)
-    document = report_run(console, DrillResult("pass", (), Path("run"), report, Path("run/report.html")))
+    document = report_run(console, RunResult("pass", (), Path("run"), report, Path("run/report.html")))
     return out.getvalue(), document
 
 

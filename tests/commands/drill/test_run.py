@@ -15,7 +15,7 @@ import cli
 from commands.drill import listing as drill_list
 from commands.drill import run as drills
 from commands.registration import run_cli
-from dr_drills.drills.drill import hold_drill_lock
+from dr_drills.drills.active_run import hold_drill_lock
 from dr_drills.drills.lab_access import LabAccess
 from dr_drills.drills.planning import DrillOptions, resolve_drill_name
 from dr_drills.drills.remote_journals import EtcdUnavailable
@@ -37,6 +37,7 @@ from stacks.rollout.locking import lock_cloud
 from tests.commands.drilltown import NAME, console
 from tests.dr_drills.drills.simulated_cloud import BY_LEASE
 from tests.topology.changes import write_quanzhou
+from topology.load import load_cloud
 
 
 def document(json_console: Console) -> dict[str, object]:
@@ -87,7 +88,7 @@ def test_drill_target_options_match_the_target_kinds(
     """Both commands have an option for each target that a scenario accepts."""
     seen: list[TargetSelection] = []
 
-    def keep(console: Console, path: Path, name: str, options: DrillOptions) -> int:
+    def keep(console: Console, deployed: object, name: str, options: DrillOptions) -> int:
         seen.append(TargetSelection(**options.targets))
         return 0
 
@@ -194,12 +195,10 @@ def test_drill_heal_without_faults_succeeds(topology: Path) -> None:
 def test_etcd_without_quorum_leaves_run_state_unknown(topology: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A run of another controller may exist, so it is reported as neither finished nor healed."""
     unavailable = EtcdUnavailable("quorum", ("run-7",))
-    opened = SimpleNamespace(
-        state_directory=get_state_directory(NAME, {"GOVCLOUD_HOME": str(topology.parent / "home")})
-    )
     monkeypatch.setattr("dr_drills.drills.drill.fetch_open_runs", lambda *_: unavailable)
-    monkeypatch.setattr("dr_drills.drills.drill.get_journal_replicas", lambda _: NO_REPLICATION)
-    monkeypatch.setattr("dr_drills.drills.drill.connect_to_cloud", lambda *_: opened)
+    monkeypatch.setattr("dr_drills.recovery.resume.fetch_open_runs", lambda *_: unavailable)
+    monkeypatch.setattr("dr_drills.recovery.resume.get_journal_replicas", lambda _: NO_REPLICATION)
+    monkeypatch.setattr("dr_drills.recovery.resume.build_failover_tools", lambda *_: None)
     json_console = console()
 
     with pytest.raises(OutsideFailed) as unknown:
@@ -237,18 +236,18 @@ def test_drill_run_names_sort_by_time() -> None:
 
 def test_topology_drill_runs_by_its_name(tmp_path: Path) -> None:
     """The entry supplies scenario, level and target unless options override them; scenario names still work."""
-    path, nothing = write_quanzhou(tmp_path, {}), {"site": "", "link": ""}
+    cloud, nothing = load_cloud(write_quanzhou(tmp_path, {})), {"site": "", "link": ""}
 
-    assert resolve_drill_name(path, "weekly-site-loss", None, nothing) == (
+    assert resolve_drill_name(cloud, "weekly-site-loss", None, nothing) == (
         "site-network-loss",
         "functional",
         {"site": "donghai", "link": ""},
     )
-    assert resolve_drill_name(path, "weekly-site-loss", "full", {"site": "anxi"})[1:] == ("full", {"site": "anxi"})
-    assert resolve_drill_name(path, "yearly-table-top", None, nothing)[1] == "tabletop"
-    assert resolve_drill_name(path, "site-network-loss", None, nothing) == ("site-network-loss", "full", nothing)
+    assert resolve_drill_name(cloud, "weekly-site-loss", "full", {"site": "anxi"})[1:] == ("full", {"site": "anxi"})
+    assert resolve_drill_name(cloud, "yearly-table-top", None, nothing)[1] == "tabletop"
+    assert resolve_drill_name(cloud, "site-network-loss", None, nothing) == ("site-network-loss", "full", nothing)
     with pytest.raises(WrongUsage) as wrong:
-        resolve_drill_name(path, "weekly-site-los", None, nothing)
+        resolve_drill_name(cloud, "weekly-site-los", None, nothing)
     assert "weekly-site-loss" in wrong.value.fix.en
 
 

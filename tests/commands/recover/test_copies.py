@@ -9,7 +9,7 @@ import pytest
 
 from commands.recover.copies import build_copy_documents, describe_cost, list_copies
 from commands.recover.output import describe_rebuilds
-from dr_drills.drills.recovery import RecoveryAssessment, plan_recovery
+from dr_drills.recovery.planning import RecoveryAssessment, plan_recovery
 from inventories.fleet import Fleet
 from tests.commands.recover.test_run import SERVICE, build_plan
 from tests.dr_drills.failover.observe.copy_space import DR, FIRST, SECOND, SITES, Case, Mysql, Postgresql
@@ -17,7 +17,7 @@ from topology.planning.cluster_state import Tristate
 from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
-CONNECTION = SimpleNamespace(fleet=Fleet(()))
+TOOLS = SimpleNamespace(deployed=SimpleNamespace(fleet=Fleet(())))
 engines = pytest.mark.parametrize("engine", [Postgresql(), Mysql()], ids=["postgresql", "mysql"])
 
 
@@ -62,13 +62,13 @@ def test_either_of_two_diverged_copies_has_a_cost(engine):
 def test_databases_whose_newest_copies_are_at_different_sites_get_a_plan_each(monkeypatch):
     """The plans run one after the other."""
     monkeypatch.setattr(
-        "dr_drills.drills.recovery._plan_request",
+        "dr_drills.recovery.planning._plan_request",
         lambda _, states, names, request: SimpleNamespace(names=names, to=request.case.to, needs_second_person=False),
     )
-    monkeypatch.setattr("dr_drills.drills.recovery._estimate_data_loss", lambda *_: None)
+    monkeypatch.setattr("dr_drills.recovery.planning._estimate_data_loss", lambda *_: None)
     states = {"records": observe(Postgresql(), "stale", "newest"), "content": observe(Mysql(), "newest", "stale")}
 
-    found = plan_recovery(CONNECTION, states, "", lambda _, kind: kind is not PlanKind.RESTART)
+    found = plan_recovery(TOOLS, states, "", lambda _, kind: kind is not PlanKind.RESTART)
 
     assert {name: one.plan.case.to for name, one in found.diagnoses.items()} == {"records": DR, "content": SECOND}
     assert (found.planned.names, found.planned.to) == (("records",), DR)
@@ -77,12 +77,12 @@ def test_databases_whose_newest_copies_are_at_different_sites_get_a_plan_each(mo
 @pytest.mark.parametrize(("to", "expected"), [("", Tristate.NO), (SECOND, Tristate.YES)])
 def test_dr_ahead_compares_the_dr_replica_with_the_chosen_copy(monkeypatch, to, expected):
     """By default the DR replica is the chosen one."""
-    monkeypatch.setattr("dr_drills.drills.recovery._plan_request", build_plan)
-    monkeypatch.setattr("dr_drills.drills.recovery._estimate_data_loss", lambda *_: None)
-    monkeypatch.setattr("dr_drills.drills.recovery._list_approvers", lambda _: ())
+    monkeypatch.setattr("dr_drills.recovery.planning._plan_request", build_plan)
+    monkeypatch.setattr("dr_drills.recovery.planning._estimate_data_loss", lambda *_: None)
+    monkeypatch.setattr("dr_drills.recovery.planning._list_approvers", lambda _: ())
     states = {SERVICE: observe(Postgresql(), "stale", "newest")}
 
-    assert plan_recovery(CONNECTION, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {
+    assert plan_recovery(TOOLS, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {
         SERVICE: expected
     }
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills import recovery
 from dr_drills.drills.planning import DrillOptions
 from dr_drills.evidence.approvals.plan_file import read_plan_file
 from dr_drills.failover.observe.loss import DataLossEstimate
+from dr_drills.recovery import planning
 from tests.commands.recover.test_run import NEWEST, FakeInspector
 from tests.dr_drills.repair.model import SERVICE, ModelCloud
 from tests.topology.planning.test_recovery import STATES
@@ -44,7 +44,7 @@ def test_signed_proof_counts_only_while_the_dr_site_still_has_it(strict_cloud, m
 
     def plan(*, is_lossless, signed=""):
         estimate = DataLossEstimate(NEWEST, is_lossless=is_lossless, service=SERVICE)
-        monkeypatch.setattr(recovery, "_estimate_data_loss", lambda *_: estimate)
+        monkeypatch.setattr(planning, "_estimate_data_loss", lambda *_: estimate)
         return read_plan(city, drill_options=DrillOptions(plan=signed))
 
     proved, unproved = plan(is_lossless=True), plan(is_lossless=False)

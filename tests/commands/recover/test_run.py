@@ -17,12 +17,12 @@ import pytest
 from commands.plan_text import describe_plan, read_stated_loss
 from commands.recover import run as recover
 from commands.recover.run import RecoverOptions
-from dr_drills.drills import handover, recovery
 from dr_drills.drills.forecast import predict_steps
-from dr_drills.drills.planning import DrillOptions, PlannedDrill
+from dr_drills.drills.planning import DrillOptions, PlannedRun
 from dr_drills.evidence.approvals.plan_file import read_plan_file
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.loss import DataLossEstimate
+from dr_drills.recovery import handover, planning
 from dr_drills.repair import observe
 from dr_drills.repair.state import ClientImpact, CloudState
 from govcloud.console import Console
@@ -39,7 +39,7 @@ from tests.topology.planning.test_recovery import STATES
 from topology.planning.cluster_state import ClusterState, Tristate, to_tristate
 
 LOCK = Lock()
-CONNECTION = SimpleNamespace(digest="t")
+DEPLOYED = SimpleNamespace(digest="t")
 PATH = Path("city.yaml")
 NEWEST = datetime.now(UTC) - timedelta(seconds=90)
 
@@ -53,17 +53,19 @@ class FakeInspector:
         self.checks: tuple[CheckResult, ...] = ()
         self.warnings: tuple[CheckResult, ...] = ()
         self.served: Tristate | None = None
-        self.opened = SimpleNamespace(state_directory=get_state_directory("city", {"GOVCLOUD_HOME": str(home)}))
-        self.opened.fleet = Fleet(())
+        state_directory = get_state_directory("city", {"GOVCLOUD_HOME": str(home)})
+        self.deployed = SimpleNamespace(path=PATH, home=state_directory, fleet=Fleet(()))
+        self.tools = SimpleNamespace(deployed=self.deployed)
         self.hosts = self.nova = self
         self.drills: list[str] = []
         monkeypatch.setattr(handover, "list_running_drills", lambda _: self.drills)
         monkeypatch.setattr(handover, "stop_running_drills", lambda *_: self.drills.clear())
         monkeypatch.setattr(observe, "CloudInspector", lambda *_: self)
+        self._monkeypatch = monkeypatch
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
-        monkeypatch.setattr(recovery, "_plan_request", build_plan)
-        monkeypatch.setattr(recovery, "_estimate_data_loss", lambda *_: DataLossEstimate(NEWEST, 10.0))
-        monkeypatch.setattr(recovery, "_list_approvers", lambda _: ("li.na",))
+        monkeypatch.setattr(planning, "_plan_request", build_plan)
+        monkeypatch.setattr(planning, "_estimate_data_loss", lambda *_: DataLossEstimate(NEWEST, 10.0))
+        monkeypatch.setattr(planning, "_list_approvers", lambda _: ("li.na",))
 
     def observe(self) -> CloudState:
         state = self.model.observe()
@@ -90,18 +92,20 @@ class FakeInspector:
     def recover(self, *, as_json: bool = False, lang: str = "en", **wanted: Any) -> tuple[int, str]:
         console = Console(lang, as_json=as_json, out=io.StringIO(), err=io.StringIO())
         self.console = console
-        code = recover.recover(console, PATH, replace(RecoverOptions(DrillOptions()), **wanted))
+        with self._monkeypatch.context() as patch:
+            patch.setattr("playbooks.controller.deployed_cloud.open_cloud", lambda *_: self.deployed)
+            code = recover.recover(console, PATH, replace(RecoverOptions(DrillOptions()), **wanted))
         return code, cast("io.StringIO", console.out).getvalue()
 
 
 Cloud = Callable[..., FakeInspector]
 
 
-def build_plan(
-    _opened: object, states: Mapping[str, ClusterState], _services: object, move: PlanRequest
-) -> PlannedDrill:
+def build_plan(_tools: object, states: Mapping[str, ClusterState], _services: object, move: PlanRequest) -> PlannedRun:
     scenario = replace(build_scenario(str(move.kind), (), [move]), services=(SERVICE,))
-    return PlannedDrill(cast("Any", CONNECTION), scenario, predict_steps(scenario, states), "0" * 64)
+    return PlannedRun(
+        cast("Any", SimpleNamespace(deployed=DEPLOYED)), scenario, predict_steps(scenario, states), "0" * 64
+    )
 
 
 @pytest.fixture
@@ -216,7 +220,7 @@ def test_approver_sees_the_other_database_that_a_takeover_promotes(
     hosts = Fleet.from_variables(derive_inventory(registry).variables).hosts
     sites = dict(zip(("east", "west", "far"), SITES, strict=True))
     city = cloud(situation)
-    city.opened.fleet = Fleet(tuple(replace(host, site=sites[host.site]) for host in hosts))
+    city.deployed.fleet = Fleet(tuple(replace(host, site=sites[host.site]) for host in hosts))
 
     plan_file = json.loads(city.recover(plan_only=True, as_json=True)[1])["way_out"]["plan_file"]
 
@@ -256,7 +260,7 @@ def test_failback_can_be_shown_to_an_approver_in_advance(cloud: Cloud) -> None:
     inspector = cloud("dr-leads")
     way_out = json.loads(inspector.recover(as_json=True, plan_only=True)[1])["way_out"]
 
-    (file,) = inspector.opened.state_directory.folder.glob("**/*.plan")
+    (file,) = inspector.deployed.home.folder.glob("**/*.plan")
     assert (way_out["plan"], way_out["second_person"]) == ("failback", False)
     assert describe_plan(read_plan_file(file).content)
 

@@ -12,7 +12,7 @@ import pytest
 
 from commands.recover import run as recover
 from commands.recover import takeover
-from dr_drills.drills import drill, handover, recovery
+from dr_drills.recovery import handover, resume
 from govcloud import locks
 from govcloud.errors import GateRefused
 from tests.commands.recover.test_run import FakeInspector
@@ -47,7 +47,7 @@ def city(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeInspector:
 
 @contextmanager
 def run_other(city: FakeInspector, command: str, on_term: str = "SIG_DFL") -> Iterator[subprocess.Popen[bytes]]:
-    (home := city.opened.state_directory).make()
+    (home := city.deployed.home).make()
     argv = [sys.executable, "-c", HOLDER, str(home.lock), command, on_term]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout
@@ -99,10 +99,12 @@ def test_resumed_move_to_the_dr_site_is_not_undone(city: FakeInspector, monkeypa
         city.model = ModelCloud.from_truth(move_to_dr() if run == "resumed" else STATES["well"][0])
         return 0
 
-    monkeypatch.setattr(recovery, "find_interrupted_recovery", lambda _: interrupted.pop() if interrupted else "")
+    monkeypatch.setattr(resume, "find_interrupted_recovery", lambda _: interrupted.pop() if interrupted else "")
     monkeypatch.setattr(handover, "close_stranded_move", lambda *_: False)
-    monkeypatch.setattr(drill, "resume_run", lambda *_, **__: "resumed")
-    monkeypatch.setattr(drill, "start_run", lambda planned, *_, **__: planned.resolved.courses[0].kind)
+    monkeypatch.setattr(resume, "resume_run", lambda *_, **__: "resumed")
+    monkeypatch.setattr(
+        "dr_drills.recovery.run.start_recovery", lambda planned, *_, **__: planned.resolved.courses[0].kind
+    )
     monkeypatch.setattr(recover, "execute_run", execute_run)
 
     city.recover(yes=True)

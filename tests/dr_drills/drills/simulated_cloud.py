@@ -13,7 +13,7 @@ from typing import Any
 
 from dr_drills.drills.environment import RunEnvironment, RunListener
 from dr_drills.drills.resolution import PlannedFault, ResolvedScenario, TargetSelection
-from dr_drills.drills.run import RunController
+from dr_drills.drills.run import DrillRun
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.evidence.approvals.approval import Approval, VerifiedApproval
@@ -27,6 +27,7 @@ from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.observe.progress import ProgressWatch
 from dr_drills.failover.step import StepResult
 from dr_drills.faults.active_fault import ActiveFault
+from dr_drills.recovery.run import RecoveryRun
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome
 from dr_drills.workloads.measure import MeasurementInput
 from govcloud.errors import OutsideFailed
@@ -233,7 +234,11 @@ class SimulatedCloud:
         on_event: Callable[[Event], None] = lambda _: None,
         approvals: RunApprovals = FULL_APPROVALS,
     ) -> str:
-        return RunController(resolved, self.build_environment(RunListener(on_event)), journal, approvals).run()
+        return execute(resolved, self.build_environment(RunListener(on_event)), journal, approvals)
+
+
+def execute(resolved: ResolvedScenario, environment: RunEnvironment, journal: Journal, approvals: RunApprovals) -> str:
+    return (RecoveryRun if resolved.scenario.is_recovery else DrillRun)(resolved, environment, journal, approvals).run()
 
 
 def build_scenario(

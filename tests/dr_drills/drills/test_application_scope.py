@@ -8,21 +8,19 @@ from typing import cast
 
 import pytest
 
-from dr_drills.drills.application_scope import build_scope_facts
-from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.drill import build_scope_facts
+from dr_drills.drills.planning import PlannedRun
 from dr_drills.drills.resolution import PlannedFault
 from govcloud.errors import WrongUsage
 from tests.dr_drills.drills.simulated_cloud import BY_LEASE
 from tests.inventories import application_clouds
 
 
-def plan(*faults: PlannedFault, moved: str = "") -> PlannedDrill:
+def plan(*faults: PlannedFault, moved: str = "") -> PlannedRun:
     step = SimpleNamespace(service=moved, step=SimpleNamespace(rule=SimpleNamespace(action=None)))
-    connection = SimpleNamespace(cloud=application_clouds.hosts().cloud, path="city.yaml")
+    deployed = SimpleNamespace(cloud=application_clouds.hosts().cloud, path="city.yaml")
     resolved = replace(BY_LEASE, faults=faults)
-    return cast(
-        "PlannedDrill", SimpleNamespace(connection=connection, resolved=resolved, steps=[step] if moved else [])
-    )
+    return cast("PlannedRun", SimpleNamespace(deployed=deployed, resolved=resolved, steps=[step] if moved else []))
 
 
 def test_application_is_affected_through_a_fault_or_a_moved_database() -> None:

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 from dr_drills.drills.application_selection import MAX_STEP_TIMEOUT_S, ApplicationSelection, select_applications
-from dr_drills.drills.cloud import CloudConnection, build_fleet
+from dr_drills.drills.failover_tools import FailoverTools, build_fleet
 from dr_drills.drills.monitor import describe_findings, list_platform_findings
 from dr_drills.failover.actions.tools import ActionTools
 from dr_drills.workloads.attempts import ClientKind
@@ -25,8 +25,9 @@ PROBE_KEYS = ProbeCredentials(AUTHORITY.certificate, passwords={"application/gov
 
 def select(data: dict[str, Any], services: tuple[str, ...], folder: Path, **scope: Any) -> ApplicationSelection:
     hosts = clouds.hosts(data)
-    connection = SimpleNamespace(cloud=hosts.cloud, fleet=build_fleet(hosts), credentials=PROBE_KEYS, hosts=None)
-    return select_applications(cast("CloudConnection", connection), services, folder, print, **scope)
+    deployed = SimpleNamespace(cloud=hosts.cloud, fleet=build_fleet(hosts))
+    tools = SimpleNamespace(deployed=deployed, credentials=PROBE_KEYS, ssh=None)
+    return select_applications(cast("FailoverTools", tools), services, folder, print, **scope)
 
 
 def test_only_applications_with_a_probe_get_a_client(tmp_path: Path) -> None:

@@ -18,18 +18,18 @@ from dr_drills.drills.application_selection import NO_PROBE, ApplicationSelectio
 from dr_drills.drills.environment import RunListener
 from dr_drills.drills.monitor import APPLICATION_PREFIX
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run import RunController
 from dr_drills.drills.run_approvals import RunApprovals
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.report.files import REPORT_HTML, verify_run, write_report
 from dr_drills.failover.executor import PlanRequest
+from dr_drills.recovery import run as recovery
 from dr_drills.workloads import applications, read_back
 from dr_drills.workloads.attempt_log import APPLICATION_ATTEMPTS_FILE
 from dr_drills.workloads.measure import MeasurementInput
 from govcloud.console import Console
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-from tests.dr_drills.drills.simulated_cloud import BY_LEASE, RUN, SimulatedCloud, build_scenario
+from tests.dr_drills.drills.simulated_cloud import BY_LEASE, RUN, SimulatedCloud, build_scenario, execute
 from tests.dr_drills.workloads.ticket_service import (
     INSTANCES,
     TITLE,
@@ -98,7 +98,7 @@ class Drill:
         selection = ApplicationSelection(declared, workload, lambda _: self.is_starting)
         environment = replace(self.cloud.build_environment(listener), applications=selection)
         with Journal.begin(folder, RUN, {"script": resolved.document(), "expect": {"rpo_rows": 0}}) as journal:
-            RunController(resolved, environment, journal, RunApprovals("operator", None, allow_data_loss=False)).run()
+            execute(resolved, environment, journal, RunApprovals("operator", None, allow_data_loss=False))
         self.report = write_report(folder)
         return dict(self.report["applications"][0])
 
@@ -112,12 +112,14 @@ class Drill:
 
 @pytest.fixture
 def drill(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
-    short = {"BASELINE_S": 0.3, "BASELINE_LIMIT_S": 3.0, "RECOVERY_BASELINE_LIMIT_S": 1.5, "HOLD_MARGIN_S": 0.3}
+    short = {"BASELINE_S": 0.3, "HOLD_MARGIN_S": 0.3}
     short |= {"MIN_WAIT_S": 1.0, "RECOVERY_WAIT_S": 1.0, "PROGRESS_GRACE_S": 1.5, "AGENT_INTERVAL_S": 0.2}
     for name, value in short.items():
         monkeypatch.setattr(application_watch, name, value)
     monkeypatch.setattr(decisions, "DETECT_TIMEOUT_S", 0.1)
-    monkeypatch.setattr(run, "RECOVERY_BASELINE_S", 0.3)
+    monkeypatch.setattr(run, "APPLICATION_BASELINE_LIMIT_S", 3.0)
+    monkeypatch.setattr(recovery, "APPLICATION_BASELINE_LIMIT_S", 1.5)
+    monkeypatch.setattr(recovery, "BASELINE_S", 0.3)
     for name, value in {"WINDOW_S": 0.5, "WINDOW_AFTER_RELAPSE_S": 1.0, "DOWN_LIMIT_S": 1.0}.items():
         monkeypatch.setattr(baseline, name, value)
     monkeypatch.setattr(applications, "ATTEMPTS_PER_SECOND", 8.0)
@@ -187,7 +189,7 @@ def test_application_that_is_already_down_is_not_measured(drill: Drill, resolved
 
 def test_slow_application_is_measured_in_a_real_operation(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
     """The operation does not wait for its first answer, but no request has failed either."""
-    monkeypatch.setattr(application_watch, "RECOVERY_BASELINE_LIMIT_S", 0.0)
+    monkeypatch.setattr(recovery, "APPLICATION_BASELINE_LIMIT_S", 0.0)
     monkeypatch.setattr(application_watch, "RECOVERY_WAIT_S", 20.0)
     drill.service.delay_s = 0.4
 

@@ -16,7 +16,7 @@ from dr_drills.drills.fault_environment import ENVIRONMENT_VARIABLE
 from dr_drills.drills.gates import require_injectable_faults
 from dr_drills.drills.history import serialize_fault
 from dr_drills.drills.lab_access import LabAccess
-from dr_drills.drills.planning import DrillOptions, PlannedDrill
+from dr_drills.drills.planning import DrillOptions, PlannedRun
 from dr_drills.drills.resolution import PlannedFault
 from dr_drills.drills.runs import describe_runs_with_faults, require_no_open_run
 from dr_drills.drills.scenarios.scenario import DrillLevel
@@ -28,60 +28,58 @@ from govcloud.errors import GateRefused, WrongUsage
 from lab.layout import resolve_layout
 from lab.up import plan_sites
 from tests.dr_drills.drills.simulated_cloud import FAST
-from tests.dr_drills.drills.test_gates import NAME, FakeConnection, connection
+from tests.dr_drills.drills.test_gates import NAME, FakeTools, tools
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.report.runs import FACTS
 from topology.model.rehearsals import Rehearsals
 
-__all__ = ["connection"]
+__all__ = ["tools"]
 SITE_CUT = PlannedFault("cut", "site", "donghai", 0.0, None)
 
 
-def plan(connection: FakeConnection, fault: PlannedFault = SITE_CUT, *, opted_in: bool = True) -> PlannedDrill:
-    cloud = connection.cloud.model_copy(update={"rehearsals": Rehearsals() if opted_in else None})
+def plan(tools: FakeTools, fault: PlannedFault = SITE_CUT, *, opted_in: bool = True) -> PlannedRun:
+    cloud = tools.deployed.cloud.model_copy(update={"rehearsals": Rehearsals() if opted_in else None})
     resolved = replace(FAST, faults=(fault,), services=tuple(cloud.of_kind("postgresql")))
-    return PlannedDrill(cast("Any", replace(connection, cloud=cloud)), resolved, (), "")
+    return PlannedRun(cast("Any", tools.change(cloud=cloud)), resolved, (), "")
 
 
 @pytest.mark.parametrize("is_lab_url", [True, False])
 def test_lab_is_chosen_only_if_clouds_yaml_points_to_it(
-    connection: FakeConnection, monkeypatch: pytest.MonkeyPatch, *, is_lab_url: bool
+    tools: FakeTools, monkeypatch: pytest.MonkeyPatch, *, is_lab_url: bool
 ) -> None:
     """A lab of the same name does not make another cloud a lab."""
-    indexes = {name: index for index, name in enumerate(connection.cloud.sites)}
-    sites = plan_sites(connection.cloud, resolve_layout(NAME), 9, indexes)
+    indexes = {name: index for index, name in enumerate(tools.deployed.cloud.sites)}
+    sites = plan_sites(tools.deployed.cloud, resolve_layout(NAME), 9, indexes)
     urls = {site.entry: site.auth_url if is_lab_url else "https://keystone.example/v3" for site in sites}
-    clouds = connection.path.parent / "clouds.yaml"
+    clouds = tools.deployed.path.parent / "clouds.yaml"
     clouds.write_text(json.dumps({"clouds": {entry: {"auth": {"auth_url": url}} for entry, url in urls.items()}}))
     monkeypatch.setenv("OS_CLIENT_CONFIG_FILE", str(clouds))
-    facts = plan(replace(connection, lab=LabAccess(cast("Any", None), lambda: sites))).describe_environment()
+    facts = plan(replace(tools, lab=LabAccess(cast("Any", None), lambda: sites))).describe_environment()
 
     assert facts["environment"] == ("lab" if is_lab_url else "production")
     assert facts["not_tested"]
 
 
-def test_variable_overrides_the_choice_of_environment(
-    connection: FakeConnection, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_variable_overrides_the_choice_of_environment(tools: FakeTools, monkeypatch: pytest.MonkeyPatch) -> None:
     """`production` hides a running lab, `lab` forbids production, and a typing mistake chooses neither."""
-    monkeypatch.setattr("lab.wan.wiring.wiring_file", lambda _: connection.path)
-    assert find_lab(connection.cloud)
+    monkeypatch.setattr("lab.wan.wiring.wiring_file", lambda _: tools.deployed.path)
+    assert find_lab(tools.deployed.cloud)
     monkeypatch.setenv(ENVIRONMENT_VARIABLE, "production")
-    assert find_lab(connection.cloud) is None
-    require_injectable_faults(plan(connection))
+    assert find_lab(tools.deployed.cloud) is None
+    require_injectable_faults(plan(tools))
     monkeypatch.setenv(ENVIRONMENT_VARIABLE, "lab")
     with raises_code(GateRefused, "lab-required"):
-        require_injectable_faults(plan(connection))
+        require_injectable_faults(plan(tools))
     monkeypatch.setenv(ENVIRONMENT_VARIABLE, "labs")
     with raises_code(WrongUsage, "fault-environment-unknown"):
-        find_lab(connection.cloud)
+        find_lab(tools.deployed.cloud)
 
 
 @pytest.mark.parametrize("opted_in", [True, False])
-def test_lab_only_fault_is_refused_with_an_alternative(connection: FakeConnection, *, opted_in: bool) -> None:
+def test_lab_only_fault_is_refused_with_an_alternative(tools: FakeTools, *, opted_in: bool) -> None:
     """The error code is the one that released versions gave."""
     with raises_code(GateRefused, "lab-required") as raised:
-        require_injectable_faults(plan(connection, PlannedFault("cut", "carrier", "x", 0.0, None), opted_in=opted_in))
+        require_injectable_faults(plan(tools, PlannedFault("cut", "carrier", "x", 0.0, None), opted_in=opted_in))
 
     assert "city-partition" in raised.value.fix.en
 
@@ -90,21 +88,21 @@ def test_lab_only_fault_is_refused_with_an_alternative(connection: FakeConnectio
     ("kind", "level", "code"), [("carrier", "full", 4), ("carrier", "tabletop", 0), ("site", "full", 0)]
 )
 def test_plan_fails_only_for_a_drill_that_production_can_never_run(
-    connection: FakeConnection, monkeypatch: pytest.MonkeyPatch, kind: str, level: DrillLevel, code: int
+    tools: FakeTools, monkeypatch: pytest.MonkeyPatch, kind: str, level: DrillLevel, code: int
 ) -> None:
     """A missing opt-in is only listed, as released versions showed the plan in that case too."""
-    planned, output = plan(connection, replace(SITE_CUT, kind=kind), opted_in=False), io.StringIO()
+    planned, output = plan(tools, replace(SITE_CUT, kind=kind), opted_in=False), io.StringIO()
     monkeypatch.setattr("dr_drills.drills.planning.plan_drill", lambda *_: planned)
     console = Console("en", as_json=True, out=output, err=io.StringIO())
 
-    assert show_drill_plan(console, connection.path, "any", DrillOptions(level)) == code
+    assert show_drill_plan(console, tools.deployed, "any", DrillOptions(level)) == code
     refusals = [one["code"] for one in json.loads(output.getvalue())["refusals"]]
     assert refusals == ([] if level == "tabletop" else ["lab-required"])
 
 
-def test_database_without_clients_may_not_be_hit(connection: FakeConnection) -> None:
+def test_database_without_clients_may_not_be_hit(tools: FakeTools) -> None:
     """No stop condition would notice its outage."""
-    planned = plan(connection)
+    planned = plan(tools)
 
     with raises_code(GateRefused, "drill-databases-unwatched"):
         require_injectable_faults(replace(planned, resolved=replace(planned.resolved, services=())))

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 import topology
-from dr_drills.drills.cloud import choose_target_server
+from dr_drills.drills.failover_tools import choose_target_server
 from dr_drills.drills.fault_environment import describe_spared_primaries
 from dr_drills.drills.resolution import ResolutionContext, ResolvedScenario, TargetSelection, resolve_scenario
 from dr_drills.drills.scenarios.catalogue import load_named_scenario

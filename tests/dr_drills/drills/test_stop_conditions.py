@@ -10,8 +10,7 @@ from typing import Any, cast
 
 import pytest
 
-from dr_drills.drills.client_limits import MAX_CLIENT_SILENCE_S, ClientOutageLimit
-from dr_drills.drills.masked_power import MaskedPowerControl
+from dr_drills.drills.drill import MaskedPowerControl
 from dr_drills.drills.real_failures import (
     MAX_REWIND_S,
     MIN_FAILED_S,
@@ -20,6 +19,7 @@ from dr_drills.drills.real_failures import (
     build_liveness_probes,
 )
 from dr_drills.drills.resolution import PlannedFault
+from dr_drills.drills.stop_conditions import MAX_CLIENT_SILENCE_S, ClientOutageLimit
 from dr_drills.drills.watchdog import StopCondition
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text

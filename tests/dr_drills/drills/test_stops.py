@@ -14,10 +14,9 @@ from dr_drills.drills import watchdog
 from dr_drills.drills.environment import RunListener
 from dr_drills.drills.history import STOP_GATE, has_run_ended, list_unhealed_faults
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run import RunController
+from dr_drills.drills.run import DrillRun
 from dr_drills.drills.run_errors import build_fault_expired_error, build_stopped_error
-from dr_drills.drills.supervision import DrillSupervisor
-from dr_drills.drills.watchdog import DrillStopped, StopCondition, enforce_stop_conditions
+from dr_drills.drills.watchdog import DrillStopped, DrillSupervisor, StopCondition, enforce_stop_conditions
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.file import Journal, read_events
 from dr_drills.failover.step import StepResult
@@ -78,7 +77,7 @@ def run_supervised(
     supervisor = ScriptedSupervisor()
     environment = cloud.build_environment(RunListener(lambda event: react(supervisor, event)))
     with journal:
-        return RunController(resolved, replace(environment, supervisor=supervisor), journal, FULL_APPROVALS).run()
+        return DrillRun(resolved, replace(environment, supervisor=supervisor), journal, FULL_APPROVALS).run()
 
 
 def stop_in(phase: str, **reason: GovcloudError) -> Callable[[ScriptedSupervisor, Event], None]:

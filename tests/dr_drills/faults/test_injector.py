@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.drills.cloud import build_fleet
+from dr_drills.drills.failover_tools import build_fleet
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import FaultTargets
 from dr_drills.faults.host_agent import FaultRefused

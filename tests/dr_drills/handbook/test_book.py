@@ -9,6 +9,7 @@ import pytest
 
 from dr_drills.handbook.book import build_handbook
 from dr_drills.papers.writing import write_paper
+from playbooks.controller.deployed_cloud import open_cloud
 from tests.dr_drills.evidence.report.runs import START, Builder, measured
 from tests.dr_drills.papers.town import NOW, RUN, Town, build_drill, create_town
 from topology.editing.init import write_template
@@ -23,7 +24,7 @@ def town(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Town:
 
 
 def read_handbook(town: Town, path: Path | None = None) -> str:
-    write_paper(build_handbook(path or town.path, NOW, lambda _: None)[0], town.root / "papers", "handbook")
+    write_paper(build_handbook(open_cloud(path or town.path, lambda _: None), NOW)[0], town.root / "papers", "handbook")
     return town.read("handbook")
 
 

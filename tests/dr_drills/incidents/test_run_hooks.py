@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from dr_drills.drills.environment import RunListener
-from dr_drills.drills.run import RunController
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
+from dr_drills.recovery.run import RecoveryRun
 from tests.dr_drills.drills.simulated_cloud import FULL_APPROVALS, RUN, SERVICE, SimulatedCloud
-from tests.dr_drills.drills.test_real_recovery import CITY_FAILOVER
+from tests.dr_drills.recovery.test_run import CITY_FAILOVER
 from tests.topology.planning.sites import CITY, DR
 
 
@@ -24,7 +24,7 @@ def test_incident_run_skips_gate_baseline_and_advice(tmp_path, is_incident):
     notes = []
     environment = cloud.build_environment(RunListener(note=notes.append))
     with Journal.begin(tmp_path / RUN, RUN, facts, cloud.clock()) as journal:
-        verdicts = [RunController(CITY_FAILOVER, environment, journal, FULL_APPROVALS).run() for _ in range(2)]
+        verdicts = [RecoveryRun(CITY_FAILOVER, environment, journal, FULL_APPROVALS).run() for _ in range(2)]
         phases = {event.row for event in journal.events if event.kind == EventKind.PHASE_BEGAN}
         ended = journal.events[-1].data
 

@@ -20,6 +20,7 @@ from dr_drills.evidence.journal.head_archive import HeadArchive
 from dr_drills.evidence.journal.head_replicator import put_head
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.papers.writing import PaperRequest, WrittenPapers, write_papers
+from playbooks.controller.deployed_cloud import open_cloud
 from tests.dr_drills.evidence.report.folders import encode_attempts, write_run
 from tests.dr_drills.evidence.report.runs import CLIENTS, START, Builder, attempts, measured, site_lost
 
@@ -104,7 +105,9 @@ class Town:
         return folder
 
     def write(self, *runs: str, **options: Any) -> WrittenPapers:
-        return write_papers(self.path, PaperRequest(self.root / "papers", runs=runs, **options), NOW, lambda _: None)
+        return write_papers(
+            open_cloud(self.path, lambda _: None), PaperRequest(self.root / "papers", runs=runs, **options), NOW
+        )
 
     def read(self, name: str, lang: str = "en") -> str:
         """Return the visible text of a written paper, such as "plan-2026" or "RUN/summary"."""

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import topology
-from dr_drills.drills.cloud import build_fleet
+from dr_drills.drills.failover_tools import build_fleet
 from dr_drills.repair.state import (
     ETCD_UNIT,
     PATRONI_UNIT,

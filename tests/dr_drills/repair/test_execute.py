@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dr_drills.drills.drill import hold_drill_lock
+from dr_drills.drills.active_run import hold_drill_lock
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.repair.execute import close_interrupted_repair, list_interrupted_repairs, lock_for_repairs, run_repairs
 from dr_drills.repair.state import FailedComponent, RepairFinding
@@ -39,7 +39,7 @@ def test_repair_is_journaled_first_and_a_failure_stops_no_other(state_directory:
         if host == "a":
             raise OutsideFailed(SILENT)
 
-    cloud: Any = SimpleNamespace(start=start, state_directory=state_directory)
+    cloud: Any = SimpleNamespace(start=start, deployed=SimpleNamespace(home=state_directory))
     results = run_repairs(FINDINGS, cloud, cloud, cloud)
 
     assert announced == {"a": True, "b": True}
@@ -51,7 +51,7 @@ def test_journal_of_a_killed_controller_is_closed_as_unknown(
     state_directory: StateDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The journal records that another controller resumed and ended it."""
-    cloud: Any = SimpleNamespace(state_directory=state_directory)
+    cloud: Any = SimpleNamespace(deployed=SimpleNamespace(home=state_directory))
 
     def die(*_: object) -> None:
         raise SystemExit

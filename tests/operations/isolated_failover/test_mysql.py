@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from types import SimpleNamespace
 from unittest.mock import Mock
 
 import yaml
@@ -34,8 +33,8 @@ def read_role_file(path: str) -> dict:
 
 def test_the_member_gets_every_required_argument_of_its_role() -> None:
     """It must not get the backup passphrase."""
-    production = SimpleNamespace(inventory=SimpleNamespace(registry=REGISTRY), plan=PLAN)
-    mysql.start_server(production, PLAN.get_copy("content"), roles := Mock(credentials=Mock(passwords=PASSWORDS)))
+    roles = Mock(inventory=Mock(registry=REGISTRY), plan=PLAN, credentials=Mock(passwords=PASSWORDS))
+    mysql.start_server(PLAN.get_copy("content"), roles)
 
     given = roles.run_roles.call_args.args[2]
     options = read_role_file("mysql/meta/argument_specs.yml")["argument_specs"]["main"]["options"]

@@ -7,7 +7,6 @@ import json
 import shutil
 from datetime import timedelta
 from pathlib import Path
-from types import SimpleNamespace
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -15,11 +14,11 @@ import pytest
 from cli import app
 from commands import approve
 from commands.registration import run_cli
-from dr_drills.drills import run_approvals
 from dr_drills.evidence.approvals import operator_identity
 from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER
 from govcloud.console import Console
 from govcloud.errors import GateRefused
+from playbooks.controller.deployed_cloud import DeployedCloud
 from tests.dr_drills.error_codes import raises_code
 from tests.lab.serve.approvers import create_approvers
 from tests.operations.restore.test_application import Hosts, hosts
@@ -30,9 +29,8 @@ __all__ = ["hosts"]
 
 def sign(hosts: Hosts, plan: str, monkeypatch: pytest.MonkeyPatch) -> str:
     """Run `approve`, and return what the approver saw. It writes the file `signed`."""
-    for module in (approve, run_approvals):
-        monkeypatch.setattr(module, "read", lambda _: SimpleNamespace(digest=hosts.digest))
-        monkeypatch.setattr(module, "cloud_of", lambda _: hosts.cloud)
+    deployed = DeployedCloud(hosts.path, hosts.cloud, hosts.digest, print)
+    monkeypatch.setattr("playbooks.controller.deployed_cloud.open_cloud", lambda *_: deployed)
     key, console = (
         create_approvers(Path(), hosts.path, ["li.na"])["li.na"],
         Console(out=io.StringIO(), err=io.StringIO()),

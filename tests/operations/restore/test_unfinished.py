@@ -69,7 +69,7 @@ def print_status(hosts: Hosts) -> str:
 def test_a_restore_killed_between_files_and_rows_is_reported_until_it_is_repeated(hosts, cloud) -> None:
     """Neither a comparison nor the restore of one path settles it."""
     hosts.load, inspector = die, cloud("well")
-    inspector.opened.state_directory = hosts.home
+    inspector.deployed.home = hosts.home
     command = f"govcloud restore {PATH} --application roads-cases --at {AT.isoformat()} --put-back"
 
     run_until_killed(lambda: hosts.restore(put_back=True))

@@ -13,9 +13,14 @@ import pytest
 
 from dr_drills.drills.forecast import predict_steps
 from dr_drills.drills.guards import policy
-from dr_drills.drills.guards.policy import Permit, list_refusals, require_permitted, require_test_failover_permitted
+from dr_drills.drills.guards.policy import (
+    compute_impact,
+    list_refusals,
+    require_permitted,
+    require_test_failover_permitted,
+)
 from dr_drills.drills.guards.stop_switch import StopRequest, StopSwitch, SwitchReading
-from dr_drills.drills.planning import PlannedDrill
+from dr_drills.drills.planning import PlannedRun
 from dr_drills.drills.resolution import ResolutionContext, TargetSelection, resolve_scenario
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from govcloud.errors import GateRefused
@@ -24,7 +29,7 @@ from govcloud.text import Text
 from health.verdicts import CheckResult, Verdict
 from tests.dr_drills.error_codes import raises_code
 from tests.topology.rehearsal_town import APPLICATIONS, build_rehearsal_town
-from topology.derived.rehearsals import map_host_services
+from topology.derived.rehearsals import find_stop_limit_s, map_host_services
 from topology.planning.cluster_state import ClusterState, NodeRole, ObservedNode, ObservedSite, Tristate
 
 ROLES = {"a": NodeRole.PRIMARY, "b": NodeRole.STANDBY, "c": NodeRole.STANDBY_LEADER}
@@ -60,29 +65,31 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 def connect(world: SimpleNamespace, changes: dict[str, Any] | None = None) -> Any:
     observer = SimpleNamespace(observe_all=lambda: {"records": world.state})
-    return SimpleNamespace(cloud=build_rehearsal_town(changes), observer=observer, variables={}, credentials=None)
+    inventory = SimpleNamespace(inventory=SimpleNamespace(variables={}))
+    deployed = SimpleNamespace(cloud=build_rehearsal_town(changes), inventory=inventory)
+    return SimpleNamespace(deployed=deployed, observer=observer, credentials=None)
 
 
-def plan(world: SimpleNamespace, name: str, changes: dict[str, Any] | None = None, **targets: str) -> PlannedDrill:
-    connection, scenario = connect(world, changes), load_named_scenario(name)
+def plan(world: SimpleNamespace, name: str, changes: dict[str, Any] | None = None, **targets: str) -> PlannedRun:
+    tools, scenario = connect(world, changes), load_named_scenario(name)
     targets = {"site": "a"} | targets if "site" in scenario.needs else targets
-    hosts = map_host_services(connection.cloud)
+    hosts = map_host_services(tools.deployed.cloud)
     by_place = {place: host for host, place in hosts.items()}
-    context = ResolutionContext(connection.cloud, {"records": HEALTHY}, by_place, TargetSelection(**targets), hosts)
+    context = ResolutionContext(tools.deployed.cloud, {"records": HEALTHY}, by_place, TargetSelection(**targets), hosts)
     resolved = resolve_scenario(scenario, context, "full")
-    return PlannedDrill(connection, resolved, predict_steps(resolved, context.states), "")
+    return PlannedRun(tools, resolved, predict_steps(resolved, context.states), "")
 
 
-def list_codes(planned: PlannedDrill, now: datetime = IN_WINDOW) -> list[str]:
+def list_codes(planned: PlannedRun, now: datetime = IN_WINDOW) -> list[str]:
     return [refusal.code for refusal in list_refusals(planned, now)]
 
 
 def test_permitted_drill_gets_its_deadline_and_stop_limits(world: SimpleNamespace) -> None:
     """The limit is `stop_if_down`, else the tier's RTO. An application that needs nothing is not affected."""
-    permit = require_permitted(plan(world, "site-network-loss"), production=True, now=IN_WINDOW)
+    planned = plan(world, "site-network-loss")
 
-    assert permit.ends_at == at("2027-01-09 05:00")
-    limits = permit.stop_limits_s
+    assert require_permitted(planned, production=True, now=IN_WINDOW) == at("2027-01-09 05:00")
+    limits = {name: find_stop_limit_s(planned.deployed.cloud, name) for name in compute_impact(planned)["site"]}
     assert (limits["health-booking"], limits["health-portal"], limits["records"]) == (120, 60, 60)
     assert "health-archive" not in limits
 
@@ -92,7 +99,7 @@ def test_faults_are_off_by_default_but_not_in_a_lab(world: SimpleNamespace) -> N
     with raises_code(GateRefused, "rehearsals-not-enabled"):
         require_permitted(plan(world, "site-network-loss", {"rehearsals": None}), production=True, now=IN_WINDOW)
     without_consent = plan(world, "both-active-lost", {"services.records.drills": None})
-    assert require_permitted(without_consent, production=False, now=IN_BLACKOUT) == Permit()
+    assert require_permitted(without_consent, production=False, now=IN_BLACKOUT) is None
 
 
 @pytest.mark.parametrize(
@@ -149,8 +156,8 @@ def test_drill_may_not_run_into_a_blackout(world: SimpleNamespace) -> None:
     planned = plan(world, "site-network-loss", {"rehearsals.windows": []})
 
     assert list_codes(planned, at("2027-02-05 23:58")) == ["drill-blackout"]
-    assert require_permitted(planned, production=True, now=at("2027-02-05 23:00")).ends_at == at("2027-02-06 00:00")
-    assert require_permitted(planned, production=True, now=ON_A_TUESDAY).ends_at is None
+    assert require_permitted(planned, production=True, now=at("2027-02-05 23:00")) == at("2027-02-06 00:00")
+    assert require_permitted(planned, production=True, now=ON_A_TUESDAY) is None
 
 
 @pytest.mark.parametrize("scenario", ["both-active-lost", "survivor-alone"])
@@ -169,14 +176,6 @@ def test_drill_without_faults_obeys_only_blackouts_and_the_switch(world: SimpleN
     assert list_codes(plan(world, scenario), IN_BLACKOUT) == ["drill-blackout"]
     world.switch = STOPPED
     assert list_codes(old) == ["drills-stopped"]
-
-
-@pytest.mark.parametrize("scenario", ["failover", "city-failover", "takeover", "switchover"])
-def test_recovery_is_permitted_whatever_the_guard_rails_say(world: SimpleNamespace, scenario: str) -> None:
-    """A real failure does not wait for the end of a holiday or a stop."""
-    world.switch = STOPPED
-
-    assert require_permitted(plan(world, scenario), production=True, now=IN_BLACKOUT) == Permit()
 
 
 def test_unreadable_stop_switch_refuses_only_production(world: SimpleNamespace) -> None:
@@ -252,21 +251,21 @@ def test_only_an_affected_unready_application_refuses_the_drill(
 @pytest.mark.parametrize("owner", [f"{APPLICATIONS}.portal", f"{APPLICATIONS}.booking", "services.records"])
 def test_test_failover_needs_consent_of_all_that_it_copies(world: SimpleNamespace, owner: str) -> None:
     """The portal needs the booking application, whose data is in the database."""
-    connection = connect(world, {f"{owner}.drills.allow": ["site"]})
+    tools = connect(world, {f"{owner}.drills.allow": ["site"]})
 
     with raises_code(GateRefused, "drill-not-opted-in") as refusal:
-        require_test_failover_permitted(connection, ["health-portal"], production=True, now=ON_A_TUESDAY)
+        require_test_failover_permitted(tools, ["health-portal"], production=True, now=ON_A_TUESDAY)
     assert owner in refusal.value.fix.en
-    require_test_failover_permitted(connection, ["health-portal"], production=False)
+    require_test_failover_permitted(tools, ["health-portal"], production=False)
 
 
 def test_test_failover_obeys_blackouts_and_the_switch_but_no_window(world: SimpleNamespace) -> None:
     """It disturbs no client, so it may run in office hours."""
-    connection = connect(world)
+    tools = connect(world)
 
-    require_test_failover_permitted(connection, ["health-booking"], production=True, now=ON_A_TUESDAY)
+    require_test_failover_permitted(tools, ["health-booking"], production=True, now=ON_A_TUESDAY)
     with raises_code(GateRefused, "drill-blackout"):
-        require_test_failover_permitted(connection, ["health-booking"], production=True, now=IN_BLACKOUT)
+        require_test_failover_permitted(tools, ["health-booking"], production=True, now=IN_BLACKOUT)
     world.switch = STOPPED
     with raises_code(GateRefused, "drills-stopped"):
-        require_test_failover_permitted(connection, ["health-booking"], production=True, now=ON_A_TUESDAY)
+        require_test_failover_permitted(tools, ["health-booking"], production=True, now=ON_A_TUESDAY)

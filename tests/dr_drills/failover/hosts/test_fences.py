@@ -13,7 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 import playbooks
-from dr_drills.drills.cloud import build_fleet
+from dr_drills.drills.failover_tools import build_fleet
 from dr_drills.failover.hosts.fences import HostFirewallFencer
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NoAnswer

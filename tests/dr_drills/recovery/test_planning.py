@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.drills import recovery
-from dr_drills.drills.recovery import observe_stable_states
+from dr_drills.recovery import planning
+from dr_drills.recovery.planning import observe_stable_states
 from govcloud.errors import WrongUsage
 from tests.topology.planning.sites import OPERATOR
 from tests.topology.planning.truth import SimulatedCloud
@@ -21,10 +21,10 @@ def test_slow_primary_is_not_considered_lost():
     well = SimulatedCloud().observe(OPERATOR)
     slow = well.with_nodes({well.holder: NodeRole.UNKNOWN})
     worlds = iter({"db": state} for state in (slow, slow, well, well))
-    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), fencer=None)
+    tools = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: next(worlds)), fencer=None)
 
     assert diagnose_service(slow).situation == "nobody-leads"
-    assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).is_healthy
+    assert diagnose_service(observe_stable_states(tools, lambda _: None)["db"]).is_healthy
 
 
 @pytest.mark.parametrize(
@@ -39,15 +39,17 @@ def test_unreachable_host_does_not_indicate_fence(hosts, situation):
     """A fence that only some hosts report still counts."""
     state = SimulatedCloud().observe(OPERATOR).with_site("a", fenced=Tristate.UNKNOWN)
     borders = SimpleNamespace(read_fences=lambda: {"a": hosts})
-    connection = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": state}), fencer=borders)
+    tools = SimpleNamespace(observer=SimpleNamespace(observe_all=lambda: {"db": state}), fencer=borders)
 
-    assert diagnose_service(observe_stable_states(connection, lambda _: None)["db"]).situation == situation
+    assert diagnose_service(observe_stable_states(tools, lambda _: None)["db"]).situation == situation
 
 
 def list_moved_databases(monkeypatch, states, service):
-    monkeypatch.setattr(recovery, "observe_stable_states", lambda *_: states)
-    monkeypatch.setattr(recovery, "_plan_request", lambda _connection, _states, services, _request: services)
-    return recovery.plan_switchover(SimpleNamespace(cloud=SimpleNamespace(name="city")), service=service)
+    monkeypatch.setattr(planning, "observe_stable_states", lambda *_: states)
+    monkeypatch.setattr(planning, "_plan_request", lambda _tools, _states, services, _request: services)
+    return planning.plan_switchover(
+        SimpleNamespace(deployed=SimpleNamespace(cloud=SimpleNamespace(name="city"))), service=service
+    )
 
 
 @pytest.mark.parametrize(("service", "moved"), [("", ("cases", "payments")), ("payments", ("payments",))])

@@ -8,14 +8,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.drills import incident_closing
-from dr_drills.drills.incident_closing import close_incidents, list_open_incidents
-from dr_drills.drills.runs import RecordedRun, get_drills_directory, list_runs
+from dr_drills.drills.runs import RecordedRun, get_drills_directory, list_incident_journals, list_runs
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from dr_drills.evidence.journal.replication import NO_REPLICATION
 from dr_drills.evidence.report.files import verify_run, write_report
 from dr_drills.incidents import postgresql
+from dr_drills.recovery import incidents
+from dr_drills.recovery.incidents import close_incidents, list_open_incidents
 from govcloud.home import get_state_directory
 from playbooks.host.mysql.settings import DATA, DIVERGED
 from tests.dr_drills.evidence.report import incidents as story
@@ -29,7 +29,7 @@ class Incident:
     """A forced failover to the other active site, which leaves its incident open. Each host is named after its site."""
 
     def __init__(self, root, monkeypatch, kind="postgresql", plan="forced-failover", *, has_record=False, errors=()):
-        monkeypatch.setattr(incident_closing, "get_journal_replicas", lambda _: NO_REPLICATION)
+        monkeypatch.setattr(incidents, "get_journal_replicas", lambda _: NO_REPLICATION)
         script = postgresql.INSPECT_DATA_SCRIPT.replace("$data/", "/var/lib/main/")
         monkeypatch.setattr(postgresql, "INSPECT_DATA_SCRIPT", script)
         self.hosts, self.notes = LocalHosts(root), []
@@ -39,7 +39,8 @@ class Incident:
             self.hosts.write(server.name, self.identity, 15)
         home = get_state_directory("quanzhou", {"GOVCLOUD_HOME": str(root / "home")})
         fleet = SimpleNamespace(running=lambda *_: servers)
-        self.connection = SimpleNamespace(state_directory=home, hosts=self.hosts, fleet=fleet, credentials=None)
+        deployed = SimpleNamespace(home=home, fleet=fleet, note=self.notes.append)
+        self.tools = SimpleNamespace(deployed=deployed, ssh=self.hosts, credentials=None)
         name, now = f"{plan}-20261122T020000Z", time.time()
         facts = story.build_facts(name, PROMOTED, {"seen_down": {story.SERVICE: now}, "earlier": []}, 0.0)
         facts["script"]["courses"][0]["case"]["lost"] = [LOST]
@@ -64,7 +65,7 @@ class Incident:
             self.hosts.write(host, f"{path}/diverged.json", {**counted, "path": path}, later)
 
     def close(self, *, is_back=True):
-        return close_incidents(self.connection, lambda _: is_back, self.notes.append)
+        return close_incidents(self.tools, lambda _: is_back)
 
     def count_lost(self):
         (closed,) = self.close()
@@ -158,6 +159,14 @@ def test_copies_of_a_later_incident_are_left_out(tmp_path, monkeypatch):
     incident.save(LOST, 14)
 
     assert [one.report["incident"]["loss"]["transactions"] for one in incident.close()] == [None, 14]
+
+
+def test_only_the_journals_of_incidents_are_listed(tmp_path, monkeypatch):
+    """The other journal merely mentions the word."""
+    incident = Incident(tmp_path, monkeypatch)
+    Journal.begin(incident.folder.with_name("drill"), "drill", {"scenario": "incident"}).close()
+
+    assert [run.folder for run in list_incident_journals(incident.folder.parent)] == [incident.folder]
 
 
 def test_incident_that_a_failback_completed_is_not_open(tmp_path):

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from dr_drills.drills import handover
 from dr_drills.drills.guards.stop_switch import StopSwitch
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.journal.file import Journal
+from dr_drills.recovery import handover
 from govcloud.errors import GateRefused
 from govcloud.home import get_state_directory
 from govcloud.text import Text
@@ -21,36 +21,36 @@ from tests.dr_drills.evidence.journal.conftest import Trio
 
 
 @pytest.fixture
-def connection(tmp_path: Path) -> Any:
+def deployed(tmp_path: Path) -> Any:
     return SimpleNamespace(
-        path=tmp_path / "city.yaml", state_directory=get_state_directory("city", {"GOVCLOUD_HOME": str(tmp_path)})
+        path=tmp_path / "city.yaml", home=get_state_directory("city", {"GOVCLOUD_HOME": str(tmp_path)}), note=print
     )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("resolved", "found"), [(FAST, ["run"]), (build_scenario("failover", (), ()), [])])
 def test_drill_on_another_machine_is_found_but_a_recovery_is_not(
-    connection: Any, trio: Trio, monkeypatch: pytest.MonkeyPatch, resolved: ResolvedScenario, found: list[str]
+    deployed: Any, trio: Trio, monkeypatch: pytest.MonkeyPatch, resolved: ResolvedScenario, found: list[str]
 ) -> None:
     """Only etcd knows of the run, and nothing is found once it has released the lock."""
-    monkeypatch.setattr(handover, "open_stop_switch", lambda _: StopSwitch(connection.state_directory, [trio.quorum()]))
-    elsewhere = connection.path.parent / "elsewhere" / "run"
+    monkeypatch.setattr(handover, "open_stop_switch", lambda _: StopSwitch(deployed.home, [trio.quorum()]))
+    elsewhere = deployed.path.parent / "elsewhere" / "run"
     with Journal.begin(elsewhere, "run", {"script": resolved.document()}, targets=trio.elsewhere()) as journal:
         journal.flush()
-        assert handover.list_running_drills(connection) == found
+        assert handover.list_running_drills(SimpleNamespace(deployed=deployed)) == found
 
-    assert handover.list_running_drills(connection) == []
+    assert handover.list_running_drills(SimpleNamespace(deployed=deployed)) == []
 
 
-def test_only_production_drills_with_faults_are_closed(connection: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_production_drills_with_faults_are_closed(deployed: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     """A lab's faults are healed on request and a switchover is resumed. A dead controller's lock is waited for."""
     runs = {"cut": ("production", FAST), "lab": ("lab", FAST), "switchover": ("production", THERE_AND_BACK)}
     for name, (environment, resolved) in runs.items():
         facts = {"script": resolved.document(), "environment": environment}
-        Journal.begin(get_drills_directory(connection.state_directory) / name, name, facts).close()
+        Journal.begin(get_drills_directory(deployed.home) / name, name, facts).close()
     attempts: list[str] = []
 
-    def heal_runs(_path: Path, name: str, *_: object) -> None:
+    def heal_runs(_deployed: object, name: str, *_: object) -> None:
         attempts.append(name)
         if len(attempts) == 1:
             raise GateRefused(Text("held", "已被占用"), code="backend-lease-held")
@@ -58,5 +58,5 @@ def test_only_production_drills_with_faults_are_closed(connection: Any, monkeypa
     monkeypatch.setattr(handover, "heal_runs", heal_runs)
     monkeypatch.setattr(handover, "POLL_INTERVAL_S", 0.0)
 
-    assert handover.close_interrupted_drills(connection, lambda _: None, lambda _: None, lambda _: None)
+    assert handover.close_interrupted_drills(deployed, lambda _: None, lambda _: None)
     assert attempts == ["cut", "cut"]

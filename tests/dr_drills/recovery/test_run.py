@@ -10,12 +10,12 @@ import pytest
 from dr_drills.drills.environment import RunListener
 from dr_drills.drills.healing import heal_run
 from dr_drills.drills.resolution import ResolvedScenario
-from dr_drills.drills.run import RunController
 from dr_drills.evidence.journal.event import EventKind, find_outage_start_event
 from dr_drills.evidence.journal.file import read_events
 from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT, STATUS_HINT, suggest_next_step
 from dr_drills.faults.active_fault import ActiveFault
+from dr_drills.recovery.run import RecoveryRun
 from tests.dr_drills.drills.simulated_cloud import (
     BY_LEASE,
     CITY_LOST,
@@ -124,7 +124,7 @@ def test_dr_failover_does_not_wait_for_lost_sites(tmp_path: Path) -> None:
     notes: list[str] = []
     with cloud.begin(recovery) as journal:
         environment = cloud.build_environment(RunListener(note=lambda text: notes.append(text.en)))
-        verdict = RunController(recovery, environment, journal, FULL_APPROVALS).run()
+        verdict = RecoveryRun(recovery, environment, journal, FULL_APPROVALS).run()
 
     assert (verdict, cloud.truth.dr_leads) == ("pass", True)
     assert {shut for _, shut in cloud.truth.fences} == set(CITY)

@@ -8,11 +8,13 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 
-from dr_drills.drills.cloud import CloudConnection, build_database_driver
-from dr_drills.drills.incident_opening import may_have_served_alone
-from dr_drills.drills.planning import PlannedDrill, plan_resolved_scenario
+from dr_drills.drills.failover_tools import FailoverTools, build_database_driver
+from dr_drills.drills.planning import PlannedRun, plan_resolved_scenario
 from dr_drills.drills.resolution import build_single_plan_scenario
-from dr_drills.drills.runs import get_drills_directory, list_runs, read_run_scenario, require_no_open_run
+from dr_drills.drills.runs import (
+    get_drills_directory,
+    list_incident_journals,
+)
 from dr_drills.drills.scenarios.catalogue import load_named_scenario
 from dr_drills.drills.target_names import require_known_site, require_known_target
 from dr_drills.evidence.approvals.approvers import strip_party
@@ -22,8 +24,10 @@ from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
 from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.failover.observe.services import list_etcd_sharers
+from dr_drills.recovery.incidents import may_have_served_alone
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.planning.candidates import LOSSY_PLANS
 from topology.planning.cluster_state import NO_SITE, ClusterState, NodeRole, Tristate
 from topology.planning.recovery import (
@@ -50,7 +54,7 @@ class RecoveryAssessment:
     """
 
     diagnoses: Mapping[str, ServiceDiagnosis]
-    planned: PlannedDrill | None = None
+    planned: PlannedRun | None = None
     loss: DataLossEstimate | None = None
     approvers: tuple[str, ...] = ()
     states: Mapping[str, ClusterState] = field(default_factory=dict)
@@ -79,20 +83,8 @@ class RecoveryAssessment:
         return all(one.is_healthy for one in self.diagnoses.values())
 
 
-def find_interrupted_recovery(connection: CloudConnection) -> str:
-    """Return the name of an interrupted recovery, or "" if there is none.
-
-    Raises GateRefused if the newest unfinished run is a drill that injects faults, or if its journal is unreadable.
-    """
-    folder = get_drills_directory(connection.state_directory)
-    open_runs = [run for run in list_runs(folder) if run.blocks_recovery and not run.is_running]
-    if open_runs and (open_runs[-1].read_error or read_run_scenario(open_runs[-1]).faults):
-        require_no_open_run(folder, for_recovery=True)
-    return open_runs[-1].name if open_runs else ""
-
-
 def plan_recovery(
-    connection: CloudConnection,
+    tools: FailoverTools,
     states: Mapping[str, ClusterState],
     to: str,
     is_needed: Callable[[str, PlanKind], bool],
@@ -119,33 +111,33 @@ def plan_recovery(
     same = tuple(
         name for name, diagnosis in plans.items() if (diagnosis.kind, diagnosis.case) == (first.kind, first.case)
     )
-    planned = _plan_request(connection, states, same, PlanRequest(first.kind, first.case))
-    approvers = _list_approvers(connection) if planned.needs_second_person else ()
+    planned = _plan_request(tools, states, same, PlanRequest(first.kind, first.case))
+    approvers = _list_approvers(tools.deployed) if planned.needs_second_person else ()
     if first.kind not in LOSSY_PLANS:
         return RecoveryAssessment(diagnoses, planned, None, approvers, states)
-    loss = _estimate_data_loss(connection, same, first.case.to)
-    sharers = {one.name for name in same for one in list_etcd_sharers(connection.fleet, name, first.case)}
+    loss = _estimate_data_loss(tools, same, first.case.to)
+    sharers = {one.name for name in same for one in list_etcd_sharers(tools.deployed.fleet, name, first.case)}
     return RecoveryAssessment(diagnoses, planned, loss, approvers, states, tuple(sorted(sharers)))
 
 
 def plan_switchover(
-    connection: CloudConnection, to: str = "", sleep: Callable[[float], None] = time.sleep, *, service: str = ""
-) -> PlannedDrill:
+    tools: FailoverTools, to: str = "", sleep: Callable[[float], None] = time.sleep, *, service: str = ""
+) -> PlannedRun:
     """Plan a switchover of `service`, or of all databases, to site `to`, by default the other active site.
 
     Raises GateRefused if a database has no primary, and WrongUsage if all primaries are already there.
     """
     if to:
-        require_known_site(connection.cloud, to, f"--to {to}")
-    states = observe_stable_states(connection, sleep)
+        require_known_site(tools.deployed.cloud, to, f"--to {to}")
+    states = observe_stable_states(tools, sleep)
     if not states:
         raise InputInvalid(
             Text("this cloud has no database service", "该云没有数据库服务"),
             code="database-service-missing",
-            where=connection.cloud.name,
+            where=tools.deployed.cloud.name,
         )
     if service:
-        require_known_target(connection.cloud, "service", service, states)
+        require_known_target(tools.deployed.cloud, "service", service, states)
     leaders = {name: find_primary_site(states[name]) for name in ([service] if service else states)}
     lost = next((name for name, site in leaders.items() if site == NO_SITE), "")
     if lost:
@@ -178,16 +170,16 @@ def plan_switchover(
     chosen = plans[moved[0]]
     assert chosen is not None
     same = tuple(name for name in moved if plans[name] == chosen)
-    return _plan_request(connection, states, same, PlanRequest(*chosen))
+    return _plan_request(tools, states, same, PlanRequest(*chosen))
 
 
 def observe_stable_states(
-    connection: CloudConnection, sleep: Callable[[float], None] = time.sleep
+    tools: FailoverTools, sleep: Callable[[float], None] = time.sleep
 ) -> Mapping[str, ClusterState]:
     """Poll until two consecutive observations give the same diagnosis, because an election may be in progress."""
     before: object = None
     for _ in range(MAX_POLLS):
-        states = _ignore_unreachable_hosts(connection, connection.observer.observe_all())
+        states = _ignore_unreachable_hosts(tools, tools.observer.observe_all())
         situations = {name: diagnose_service(state).situation for name, state in states.items()}
         if situations == before and not any(map(_is_lease_holder_slow, states.values())):
             break
@@ -196,17 +188,15 @@ def observe_stable_states(
     return states
 
 
-def list_fenced_sites(connection: CloudConnection) -> frozenset[str]:
+def list_fenced_sites(tools: FailoverTools) -> frozenset[str]:
     """Return the sites that at least one host's firewall blocks."""
-    fences = connection.fencer.read_fences() if connection.fencer else {}
+    fences = tools.fencer.read_fences() if tools.fencer else {}
     return frozenset(site for site, hosts in fences.items() if any(hosts.values()))
 
 
-def _ignore_unreachable_hosts(
-    connection: CloudConnection, states: Mapping[str, ClusterState]
-) -> dict[str, ClusterState]:
+def _ignore_unreachable_hosts(tools: FailoverTools, states: Mapping[str, ClusterState]) -> dict[str, ClusterState]:
     """Mark a site as not fenced if no responding host blocks it, even though some hosts are unreachable."""
-    fences = connection.fencer.read_fences() if connection.fencer else {}
+    fences = tools.fencer.read_fences() if tools.fencer else {}
     adjusted = dict(states)
     for site in (site for site, hosts in fences.items() if set(hosts.values()) == {False, None}):
         adjusted = {
@@ -223,30 +213,30 @@ def _is_lease_holder_slow(state: ClusterState) -> bool:
 
 
 def _plan_request(
-    connection: CloudConnection, states: Mapping[str, ClusterState], services: tuple[str, ...], request: PlanRequest
-) -> PlannedDrill:
+    tools: FailoverTools, states: Mapping[str, ClusterState], services: tuple[str, ...], request: PlanRequest
+) -> PlannedRun:
+    """Journals and plan digests store a recovery as the scenario that is named after its plan and has no faults."""
+    scenario = load_named_scenario(str(request.kind))
     return plan_resolved_scenario(
-        connection,
-        states,
-        build_single_plan_scenario(load_named_scenario(str(request.kind)), connection.cloud, services, request),
+        tools, states, build_single_plan_scenario(scenario, tools.deployed.cloud, services, request)
     )
 
 
-def _estimate_data_loss(connection: CloudConnection, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
-    loss = build_database_driver(connection).estimate_data_loss(services, site)
+def _estimate_data_loss(tools: FailoverTools, services: tuple[str, ...], site: str) -> DataLossEstimate | None:
+    loss = build_database_driver(tools).estimate_data_loss(services, site)
     if loss is None or not loss.list_lossless_services():
         return loss
-    runs = list_runs(get_drills_directory(connection.state_directory))
+    runs = list_incident_journals(get_drills_directory(tools.deployed.home))
     return loss.withdraw_proofs([name for name in services if may_have_served_alone(runs, name, site)])
 
 
-def _list_approvers(connection: CloudConnection) -> tuple[str, ...]:
+def _list_approvers(deployed: DeployedCloud) -> tuple[str, ...]:
     """Return the approvers, other than the operator, whose signature would be accepted now.
 
     Returns none if the approvers list is unusable; that error is reported later, when the recovery is executed.
     """
     try:
-        listed = load_approvers(connection.path, connection.cloud, connection.state_directory.folder, "")
+        listed = load_approvers(deployed.path, deployed.cloud, deployed.home.folder, "")
     except GateRefused:
         return ()
     signers = listed.list_signers(datetime.now(UTC))

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from dr_drills.drills.incident_opening import list_earlier_runs, may_have_served_alone
 from dr_drills.drills.runs import RecordedRun
 from dr_drills.evidence.journal.event import EventKind
+from dr_drills.recovery.incidents import list_earlier_runs, may_have_served_alone
 from tests.dr_drills.evidence.report.incidents import DR, FIRST_RUN, SERVICE, build_failback, build_failover
 from tests.dr_drills.evidence.report.runs import site_lost, without
 
