@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from govcloud.home import StateDirectory
+from govcloud.text import Text
 from inventories.hosts import HostRegistry, PlannedHost, build_host_registry
+from inventories.loading import FindBundle, LoadedInventory, no_bundle, open_inventory_for_hosts
 from stacks import names
 from stacks.encryption import open_secrets
 from stacks.engine.secrets import SecretsCipher
@@ -24,6 +27,15 @@ def quanzhou() -> HostRegistry:
     """Return the hosts of the Quanzhou topology."""
     cloud = load_cloud(QUANZHOU)
     return build_host_registry(cloud, load_address_plan(cloud, QUANZHOU))
+
+
+def open_inventory(
+    path: Path, environ: Mapping[str, str], note: Callable[[Text], None], find_bundle: FindBundle = no_bundle
+) -> LoadedInventory:
+    """Load a cloud's inventory with another environment than this process's, which a DeployedCloud would use."""
+    cloud = load_cloud(path)
+    hosts = build_host_registry(cloud, load_address_plan(cloud, path))
+    return open_inventory_for_hosts(hosts, path, environ, note, find_bundle)
 
 
 def server_of(host: PlannedHost) -> str:

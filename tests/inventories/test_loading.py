@@ -13,10 +13,10 @@ import pytest
 from govcloud.errors import InputInvalid
 from govcloud.home import get_state_directory
 from inventories.connections import is_forwarded
-from inventories.loading import LoadedInventory, open_inventory, use_topology_routes
+from inventories.loading import LoadedInventory, use_topology_routes
 from inventories.outputs import read_deployed_resources
 from inventories.runtime import file_system_type
-from tests.inventories.recorded import QUANZHOU, quanzhou, record, server_of
+from tests.inventories.recorded import QUANZHOU, open_inventory, quanzhou, record, server_of
 
 KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\nfor tests\n-----END OPENSSH PRIVATE KEY-----"
 PASSPHRASE = {"PULUMI_CONFIG_PASSPHRASE": "for tests"}

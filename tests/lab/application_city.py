@@ -33,13 +33,14 @@ from health.probes.transaction import Presence, TransactionProbe
 from inventories.application_access import read_connection_details
 from inventories.applications import ApplicationInstance, DeployedApplication
 from inventories.fleet import Fleet, Host
-from inventories.loading import LoadedInventory, open_inventory
+from inventories.loading import LoadedInventory
 from inventories.operator_credentials import issue_operator_credentials
 from lab.hosts import cgroups
 from lab.hosts.lookup import find_machine
 from lab.injector import LabInjector
 from lab.layout import resolve_layout
 from lab.up import load_sites
+from tests.inventories.recorded import open_inventory
 from tests.lab.command import CommandResult, RunningCommand
 from tests.lab.serve.deployed_city import DeployedCity, deployed
 from topology.derived.applications import find_application

@@ -24,8 +24,8 @@ from dr_drills.faults.leases import LEASE_S
 from govcloud.errors import GateRefused
 from govcloud.polling import wait_until
 from inventories.fences import fence_table_name, render_fence_rules
-from inventories.loading import open_inventory
 from lab.injector import LabInjector
+from tests.inventories.recorded import open_inventory
 from tests.lab.serve.background_clients import BackgroundClients
 from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, DeployedCity
 from tests.lab.single_site import LAB

@@ -19,7 +19,6 @@ from govcloud.locks import hold_cloud_lock, read_lock_holder
 from govcloud.polling import wait_until
 from inventories.ansible import render_static_inventory
 from inventories.hostkeys import HostKeys, KnownHosts
-from inventories.loading import open_inventory
 from inventories.operator_credentials import open_vault
 from inventories.renewal import begin_renewal, renew_expiring
 from playbooks.controller.bundle.recipe import read_bundle_recipe
@@ -28,7 +27,7 @@ from playbooks.controller.find_bundle import find_bundle
 from stacks.rollout.deployed_topology import save_deployed_topology
 from stacks.rollout.engines import EMBEDDED
 from stacks.rollout.records import BuildRecord, BuildResult
-from tests.inventories.recorded import record
+from tests.inventories.recorded import open_inventory, record
 from tests.inventories.test_hostkeys import key
 from tests.playbooks.plain_ansible import PROGRAM, PlainAnsible
 from tests.stacks.commands import open_workspace

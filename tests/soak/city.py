@@ -14,11 +14,11 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
-from inventories.loading import open_inventory
 from inventories.operator_credentials import issue_operator_credentials
 from lab import power
 from lab.injector import LabInjector
 from lab.layout import resolve_layout
+from tests.inventories.recorded import open_inventory
 from tests.lab.command import CommandResult, RunningCommand
 from tests.lab.serve.deployed_city import DeployedCity, deployed
 from tests.soak.endpoints import Endpoint

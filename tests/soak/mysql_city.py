@@ -16,7 +16,7 @@ import pymysql
 
 from inventories.application_access import read_connection_details
 from inventories.fleet import Host
-from inventories.loading import open_inventory
+from tests.inventories.recorded import open_inventory
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint, NotAcknowledged
 from tests.soak.pgbench import RUN_S, Pgbench

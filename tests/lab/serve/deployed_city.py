@@ -25,11 +25,11 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.etcd_hashes import read_member_hashes
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
-from inventories.loading import open_inventory
 from inventories.operator_credentials import issue_operator_credentials
 from lab.check import check_basics, check_prerequisites
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
+from tests.inventories.recorded import open_inventory
 from tests.lab.command import Govcloud
 from topology.load import load_cloud
 from topology.model import Cloud

@@ -6,21 +6,20 @@ Usage: python -m tests.lab.serve.fault_controller TOPOLOGY FAULT/KIND/NAME...
 from __future__ import annotations
 
 import json
-import os
 import sys
 import time
 from pathlib import Path
 
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.injector import build_host_fault_injector
-from inventories.loading import open_inventory
+from playbooks.controller.deployed_cloud import open_cloud
 
 LIFETIME_S = 300.0
 
 
 def main(topology: str, *names: str) -> None:
     faults = [ActiveFault(*name.split("/")) for name in names]
-    with build_host_fault_injector(open_inventory(Path(topology), os.environ, lambda _: None)) as injector:
+    with build_host_fault_injector(open_cloud(Path(topology), lambda _: None).inventory) as injector:
         injector.prepare(faults)
         began = time.monotonic()
         for fault in faults:

@@ -90,6 +90,20 @@ def test_new_cloud_has_every_host_configured(home: StateDirectory) -> None:
     assert {e.standing for e in entries.values()} == {HostConfigStatus.DONE}
 
 
+def test_later_phases_see_the_secrets_and_hosts_of_a_configuration(home: StateDirectory) -> None:
+    """What the cloud had loaded earlier is stale after the first configuration, and again after a key rotation."""
+    cloud, backends = fakes.open_quanzhou(), ConfigureBackends(HostAccessBackends(consoles, enter), FakeAnsible())
+    assert (cloud.operator, cloud.configured_fleet.hosts) == (None, ())
+
+    configure(cloud, ConfigureOptions(yes=True), FakeConsole(), backends)
+    assert len(cloud.configured_fleet.hosts) == len(SERVERS)
+    before = cloud.operator.passwords["certificates"]
+
+    configure(cloud, ConfigureOptions(yes=True, renew=("passwords",), stages=3), FakeConsole(), backends)
+    assert cloud.operator.passwords["certificates"] != before
+    assert not cloud.operator.other_passwords
+
+
 def test_configure_a_second_time_touches_no_host(home: StateDirectory) -> None:
     """Nothing has changed, so Ansible is not even started."""
     run_configure(FakeAnsible())
