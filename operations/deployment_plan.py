@@ -74,11 +74,14 @@ def plan_deployment(
 
 def read_all_inputs(cloud: DeployedCloud, options: RunOptions) -> Workspace:
     """Derive the selected stacks, and read the files that the topology names, which `freeze_inputs` then keeps."""
+    workspace = cloud.build_workspace(options.sites, options.departments)
     if cloud.cloud.duties.supervise:
+        before = list_withheld_sites(cloud.cloud, cloud.home)
         try_pull_state(cloud.home, cloud.note)  # another machine may have tested the supervisors' role
         if withheld := list_withheld_sites(cloud.cloud, cloud.home):
             cloud.note(describe_withheld_role(withheld))
-    workspace = cloud.build_workspace(options.sites, options.departments)
+        if withheld != before:
+            workspace = cloud.build_workspace(options.sites, options.departments)
     with suppress(InputInvalid):  # saving the files reports this
         collect_topology_files(workspace)
     return workspace
