@@ -112,7 +112,7 @@ def plan(
     from stacks.rollout.options import RunOptions
 
     cloud = open_cloud(path, console.note, find_bundle)
-    warn_active_faults(console, path)
+    warn_active_faults(cloud)
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, departments=tuple(department)
     )
@@ -165,7 +165,7 @@ def deploy(
 
     # With --limit, an application's broken template must not prevent the repair of other hosts.
     cloud = open_cloud(path, console.note, find_bundle, with_programs=not limit)
-    warn_active_faults(console, path)
+    warn_active_faults(cloud)
     options = RunOptions(
         tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
     )
@@ -197,7 +197,7 @@ def status(
 
     def show() -> int:
         with open_cloud(path, console.note) as cloud:  # each round of a watch follows later deployments
-            warn_active_faults(console, path)
+            warn_active_faults(cloud)
             if readiness:
                 return show_readiness(console, cloud, publish=publish)
             if isolation:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -166,17 +165,13 @@ def heal_drill(console: Console, path: Path, name: str) -> int:
     return code
 
 
-def warn_active_faults(console: Console, path: Path) -> None:
-    """Warn about injected faults that are still active. Topology errors are left for the calling command to report."""
+def warn_active_faults(cloud: DeployedCloud) -> None:
+    """Warn about injected faults that are still active. Errors in the state are left for the command to report."""
     from dr_drills.drills.runs import describe_runs_with_faults, get_drills_directory
-    from govcloud.home import get_state_directory
-    from topology.load import load_cloud
 
     with suppress(GovcloudError):
-        for line in describe_runs_with_faults(
-            get_drills_directory(get_state_directory(load_cloud(path).name, os.environ)), path
-        ):
-            console.note(line)
+        for line in describe_runs_with_faults(get_drills_directory(cloud.home), cloud.path):
+            cloud.note(line)
 
 
 def show_history(console: Console, path: Path) -> int:
