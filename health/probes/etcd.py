@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from base64 import b64decode, b64encode
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,6 +9,7 @@ from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.exporter import parse_samples
 from health.probes.http_client import ProbeClient
+from playbooks.host.etcd_api import build_range, encode_base64, parse_range
 
 PORT = 2379
 NO_LEADER_ERROR = "etcdserver: no leader"
@@ -67,13 +67,12 @@ def put(web: ProbeClient, address: str, key: str, value: str) -> None:
 
 def get(web: ProbeClient, address: str, key: str) -> str | None:
     """Read a key through one member (linearizable); return None if it does not exist. Raises NoAnswer."""
-    entries = call_etcd(web, address, "kv/range", {"key": encode_base64(key)}).get("kvs")
-    return b64decode(entries[0].get("value", "")).decode() if entries else None
+    return next((row.text for row in parse_range(call_etcd(web, address, "kv/range", build_range(key)))), None)
 
 
 def delete(web: ProbeClient, address: str, key: str) -> int:
     """Delete a key through one member and return the number of keys deleted. Raises NoAnswer."""
-    return int(call_etcd(web, address, "kv/deleterange", {"key": encode_base64(key)}).get("deleted") or 0)
+    return int(call_etcd(web, address, "kv/deleterange", build_range(key)).get("deleted") or 0)
 
 
 def call_etcd(web: ProbeClient, address: str, method: str, body: dict[str, Any]) -> dict[str, Any]:
@@ -86,8 +85,3 @@ def call_etcd(web: ProbeClient, address: str, method: str, body: dict[str, Any])
             Text(f"etcd rejected the request: {reason}", f"etcd 拒绝了请求：{reason}"), code="etcd-request-rejected"
         )
     return payload
-
-
-def encode_base64(text: str) -> str:
-    """Return a key or value in base64, as the JSON gateway requires."""
-    return b64encode(text.encode()).decode()

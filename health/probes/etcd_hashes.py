@@ -11,8 +11,9 @@ from functools import partial
 from hashlib import sha256
 
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
-from health.probes.etcd import EtcdReading, call_etcd, encode_base64, read_etcd
+from health.probes.etcd import EtcdReading, call_etcd, read_etcd
 from health.probes.http_client import ProbeClient
+from playbooks.host.etcd_api import build_get_op, build_range
 
 JOURNALS_START, JOURNALS_END = "/govcloud/drills/", "/govcloud/drills0"
 """The keys of the journals. They grow with every drill and have hash chains of their own, so they are only counted."""
@@ -44,11 +45,10 @@ def read_member_hashes(web: ProbeClient, addresses: Mapping[str, str]) -> dict[s
 def _read_hash(web: ProbeClient, address: str, revision: int) -> str:
     """The read is linearizable, so a member that only lags catches up before it answers."""
     ranges = [
-        {"key": encode_base64(start), "range_end": encode_base64(end), "revision": revision, "count_only": is_counted}
-        for start, end, is_counted in RANGES
+        {**build_range(start, end), "revision": revision, "count_only": is_counted} for start, end, is_counted in RANGES
     ]
     try:
-        answer = call_etcd(web, address, "kv/txn", {"success": [{"request_range": one} for one in ranges]})
+        answer = call_etcd(web, address, "kv/txn", {"success": [build_get_op(one) for one in ranges]})
     except NoAnswer as error:
         if FUTURE_REVISION_ERROR in error.what.en:
             return REVISION_MISSING

@@ -143,8 +143,8 @@ class JournalFollower:
             holder = DrillLockHolder.parse(lock.text) if lock else None
             for head in etcd.get_prefix(HEADS_PREFIX):
                 name = parse_run_id(head)
-                if name not in self._remote or self._remote[name][0] != head.changed:
-                    self._remote[name] = head.changed, RunRecord(read_intact_prefix(fetch_event_lines(etcd, name)))
+                if name not in self._remote or self._remote[name][0] != head.revision:
+                    self._remote[name] = head.revision, RunRecord(read_intact_prefix(fetch_event_lines(etcd, name)))
         finally:
             self._locked_run = holder.command.rpartition(" ")[2] if holder and not holder.is_dead else ""
         return len(self._remote)

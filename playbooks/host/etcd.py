@@ -1,8 +1,7 @@
-"""Requests to the JSON gateway of etcd: to one member, or with short timeouts and fallback between members."""
+"""A host's requests to etcd: to one member, or with short timeouts and failover between members."""
 
 from __future__ import annotations
 
-import base64
 import http.client
 import json
 from collections.abc import Callable, Mapping, Sequence
@@ -10,6 +9,17 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import Any
 
+from playbooks.host.etcd_api import (
+    EtcdApi,
+    EtcdKeyValue,
+    build_delete_op,
+    build_get_op,
+    build_prefix_range,
+    build_put_op,
+    build_range,
+    compare_revision,
+    parse_range,
+)
 from playbooks.host.tls import create_tls_context
 
 PORT = 2379
@@ -21,15 +31,6 @@ Connect = Callable[[str], http.client.HTTPConnection]
 
 class EtcdUnavailable(Exception):
     """An etcd request failed, timed out or reached a member without quorum. A write may still have been applied."""
-
-
-@dataclass(frozen=True)
-class Entry:
-    """The value of an etcd key, with its modification revision and its creation revision."""
-
-    value: str
-    revision: int
-    created: int = 0
 
 
 @dataclass(frozen=True)
@@ -75,7 +76,7 @@ def query_member(address: str, method: str, body: Mapping[str, Any]) -> dict[str
     return {}
 
 
-class EtcdClient:
+class AgentEtcdClient(EtcdApi):
     """An etcd client that switches to the next member after a failure. On EtcdUnavailable, the caller must retry.
 
     `list_members` returns the addresses of the members that are worth trying now, the nearest first.
@@ -87,43 +88,30 @@ class EtcdClient:
         self._member = ""
         self._failures = 0
 
-    def read(self, prefixes: Sequence[str]) -> dict[str, Entry]:
+    def read(self, prefixes: Sequence[str]) -> dict[str, EtcdKeyValue]:
         """Return all keys with these prefixes, linearizably and at one revision."""
-        answer = self._call("kv/txn", {"success": [{"requestRange": _build_range(prefix)} for prefix in prefixes]})
-        return {key: entry for part in answer["responses"] for key, entry in _parse(part["response_range"]).items()}
+        result = self.transact([], [build_get_op(build_prefix_range(prefix)) for prefix in prefixes])
+        return {row.key: row for row in result.rows}
 
-    def read_last(self, prefix: str) -> tuple[int, Entry | None]:
+    def read_last(self, prefix: str) -> tuple[int, EtcdKeyValue | None]:
         """Return the number of keys with a prefix, and the one that was created last."""
         order = {"sort_order": "DESCEND", "sort_target": "CREATE", "limit": "1"}
-        answer = self._call("kv/range", {**_build_range(prefix), **order})
-        return int(answer.get("count", 0)), next(iter(_parse(answer).values()), None)
+        answer = self.call("kv/range", {**build_prefix_range(prefix), **order})
+        return int(answer.get("count", 0)), next(iter(parse_range(answer)), None)
 
     def commit(self, transaction: Transaction) -> bool:
         """Send a transaction to etcd; return whether its revision checks passed and it was applied."""
-        compare = [
-            {"target": "MOD", "result": "EQUAL", "key": encode_base64(key), "mod_revision": str(revision)}
-            for key, revision in transaction.expected.items()
-        ]
-        deletes = [{"requestDeleteRange": {"key": encode_base64(key)}} for key in transaction.deletes]
-        puts = [
-            {"requestPut": {"key": encode_base64(key), "value": encode_base64(value), "lease": lease or "0"}}
-            for key, value, lease in transaction.puts
-        ]
-        return bool(self._call("kv/txn", {"compare": compare, "success": [*deletes, *puts]}).get("succeeded"))
-
-    def grant_lease(self, seconds: int) -> str:
-        return str(self._call("lease/grant", {"TTL": str(seconds)})["ID"])
-
-    def renew_lease(self, lease: str) -> bool:
-        """Renew a lease, and return whether it still existed."""
-        return int(self._call("lease/keepalive", {"ID": lease}).get("result", {}).get("TTL", 0)) > 0
+        compare = [compare_revision(key, revision) for key, revision in transaction.expected.items()]
+        deletes = [build_delete_op(build_range(key)) for key in transaction.deletes]
+        puts = [build_put_op(key, text, lease) for key, text, lease in transaction.puts]
+        return self.transact(compare, [*deletes, *puts]).succeeded
 
     def close(self) -> None:
         for connection in self._connections.values():
             connection.close()
         self._connections.clear()
 
-    def _call(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
+    def call(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
         members = self._list_members()
         if self._member not in members:
             self._member = members[0]
@@ -147,24 +135,3 @@ class EtcdClient:
         if connection.sock is not None:
             connection.sock.settimeout(connection.timeout)
         return send_request(connection, method, body)
-
-
-def encode_base64(text: str) -> str:
-    return base64.b64encode(text.encode()).decode()
-
-
-def decode_base64(text: str) -> str:
-    return base64.b64decode(text).decode(errors="replace")
-
-
-def _build_range(prefix: str) -> dict[str, str]:
-    return {"key": encode_base64(prefix), "range_end": encode_base64(prefix[:-1] + chr(ord(prefix[-1]) + 1))}
-
-
-def _parse(answer: Mapping[str, Any]) -> dict[str, Entry]:
-    return {
-        decode_base64(row["key"]): Entry(
-            decode_base64(row.get("value", "")), int(row["mod_revision"]), int(row["create_revision"])
-        )
-        for row in answer.get("kvs") or ()
-    }

@@ -8,6 +8,7 @@ import secrets
 import pytest
 
 from health.probes import etcd
+from playbooks.host.etcd_api import encode_base64
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.single_site import LAB
 
@@ -31,7 +32,7 @@ print(json.dumps([send(*request) for request in json.loads(sys.argv[1])]))
 
 def find_wrong_answers(city: DeployedCity, host: str, expected: dict[tuple[str, int, str, str], int]) -> dict[str, int]:
     """Send each (address, port, method, key) from a host; return the unexpected HTTP statuses, 0 for no connection."""
-    requests = json.dumps([(*request, etcd.encode_base64(key)) for *request, key in expected])
+    requests = json.dumps([(*request, encode_base64(key)) for *request, key in expected])
     output = city.govcloud.run("lab", "shell", city.path, host, "--", "python3", "-c", PROGRAM, requests).out
     answers = zip(expected, json.loads(output), strict=True)
     return {str(request): status for request, status in answers if status != expected[request]}

@@ -13,10 +13,10 @@ import pytest
 from govcloud.parallel import NoAnswer
 from govcloud.polling import poll, wait_until
 from health.probes import objects
-from health.probes.etcd import encode_base64
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Host
 from lab.injector import LabInjector
+from playbooks.host.etcd_api import encode_base64
 from tests.lab.serve.background_clients import BackgroundClients
 from tests.lab.serve.deployed_city import DeployedCity
 from tests.lab.single_site import LAB

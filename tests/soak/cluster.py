@@ -17,6 +17,7 @@ import psycopg
 from govcloud.errors import OutsideFailed
 from health.probes import etcd
 from inventories.fleet import Host
+from playbooks.host.etcd_api import encode_base64
 from tests.soak.city import LabCity
 from tests.soak.endpoints import Endpoint, NotAcknowledged
 
@@ -172,5 +173,5 @@ def read_last_handover(city: LabCity) -> int:
 def _call_on_prefix(city: LabCity, method: str, folder: str) -> dict[str, Any]:
     prefix = f"/govcloud/failover/{city.scope}/{folder}"
     # "0" follows "/" in ASCII, so the range is everything below the folder.
-    body = {"key": etcd.encode_base64(f"{prefix}/"), "range_end": etcd.encode_base64(f"{prefix}0")}
+    body = {"key": encode_base64(f"{prefix}/"), "range_end": encode_base64(f"{prefix}0")}
     return wait_for(lambda: etcd.call_etcd(city.web, city.etcd_hosts[0].address, method, body), 30.0)

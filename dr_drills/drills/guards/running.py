@@ -13,7 +13,7 @@ from typing import Any
 
 from dr_drills.drills.history import has_run_ended
 from dr_drills.drills.runs import list_runs
-from dr_drills.evidence.journal.etcd_client import EtcdClient, EtcdKeyValue, build_put_op
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX, LOCK_TTL_S, build_event_key
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.lock_holder import DrillLockHolder
@@ -21,6 +21,7 @@ from dr_drills.evidence.journal.replication import HEADS_PREFIX, parse_run_id, s
 from govcloud.locks import try_lock
 from govcloud.parallel import NoAnswer
 from govcloud.polling import poll
+from playbooks.host.etcd_api import EtcdKeyValue, build_put_op
 
 RUNNING_PREFIX = f"{DRILLS_PREFIX}running/"
 RENEW_INTERVAL_S = 3.0
@@ -68,9 +69,8 @@ def _renew_mark(etcd: EtcdClient, run: str, ended: Event) -> None:
     lease = ""
     for _ in poll(float("inf"), RENEW_INTERVAL_S, ended):
         with suppress(NoAnswer):
-            renewed = etcd.call("lease/keepalive", {"ID": lease}).get("result") or {} if lease else {}
-            if int(renewed.get("TTL") or 0) <= 0:
-                granted = str(etcd.call("lease/grant", {"TTL": str(LOCK_TTL_S)})["ID"])
+            if not (lease and etcd.renew_lease(lease)):
+                granted = etcd.grant_lease(LOCK_TTL_S)
                 etcd.transact([], [build_put_op(RUNNING_PREFIX + run, "", granted)])
                 lease = granted
     if lease:
@@ -132,7 +132,7 @@ def _list_unfinished_runs(
             is_recovery = first is not None and _is_recovery(json.loads(first.text)["data"])
         except (ValueError, KeyError, TypeError):
             is_recovery = False
-        yield run, (is_recovery, heads[run].changed)
+        yield run, (is_recovery, heads[run].revision)
 
 
 def _is_recovery(facts: Mapping[str, Any]) -> bool:

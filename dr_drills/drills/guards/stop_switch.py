@@ -23,7 +23,7 @@ from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.guards.running import register_running_drill
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.clock import format_utc_now
-from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients, build_put_op
+from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import DRILLS_PREFIX
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.files import write_atomically
@@ -32,7 +32,7 @@ from govcloud.parallel import Unknown, call_parallel
 from govcloud.polling import poll
 from govcloud.text import Text, make_printable
 from govcloud.times import format_time
-from health.probes.etcd import encode_base64
+from playbooks.host.etcd_api import build_delete_op, build_put_op, build_range
 
 STOP_PREFIX = f"{DRILLS_PREFIX}stop/"
 REQUESTS_PREFIX, LIFTS_PREFIX = f"{STOP_PREFIX}requests/", f"{STOP_PREFIX}lifts/"
@@ -136,7 +136,7 @@ class StopSwitch:
         reading = self.read()
         lifter = json.dumps({"operator": get_operator_name(), "host": socket.gethostname(), "at": format_utc_now()})
         for one in reading.requests if reading.unknown is None else ():
-            delete = {"requestDeleteRange": {"key": encode_base64(REQUESTS_PREFIX + one.id)}}
+            delete = build_delete_op(build_range(REQUESTS_PREFIX + one.id))
             if failure := self._write([build_put_op(LIFTS_PREFIX + one.id, lifter), delete]):
                 raise self._build_lift_error(failure)
             self._remove_locally(one.id)

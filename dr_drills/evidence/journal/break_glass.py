@@ -13,7 +13,7 @@ from typing import Protocol
 
 from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER, hash_plan, save_plan_file
 from dr_drills.evidence.journal.clock import JournalClock
-from dr_drills.evidence.journal.etcd_client import EtcdClient, EtcdKeyValue
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import (
     DRILL_LOCK_KEY,
     build_events_prefix,
@@ -29,6 +29,7 @@ from dr_drills.evidence.journal.replication import HEADS_PREFIX, JournalSyncResu
 from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
+from playbooks.host.etcd_api import EtcdKeyValue
 
 REQUIRED_SIGNATURES = 2
 

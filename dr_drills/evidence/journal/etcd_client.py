@@ -1,35 +1,23 @@
-"""A small etcd client for the drill journal: reads, transactions, and failover between members."""
+"""The controller's client for an etcd cluster, with failover between members and reads of many keys."""
 
 from __future__ import annotations
 
-from base64 import b64decode
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.etcd import call_etcd, encode_base64
+from health.probes.etcd import call_etcd
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
+from playbooks.host.etcd_api import EtcdApi, EtcdKeyValue, Message, build_prefix_range, parse_range
 
 REQUEST_TIMEOUT_S = 1.0
 PAGE_SIZE = 200
 
 
-@dataclass(frozen=True)
-class EtcdKeyValue:
-    """An etcd key-value pair. `created` and `changed` are revisions; `lease` is the lease id, or empty."""
-
-    key: str
-    text: str
-    created: int
-    changed: int
-    lease: str
-
-
-class EtcdClient:
+class EtcdClient(EtcdApi):
     """A client for one etcd cluster. Each request times out after `seconds` per member."""
 
     def __init__(
@@ -57,29 +45,14 @@ class EtcdClient:
         what = Text(f"etcd cluster {self.name}: {reason.en}", f"etcd 集群 {self.name}：{reason.zh}")
         raise NoAnswer(what, code="journal-etcd-unavailable")
 
-    def transact(
-        self, compare: list[dict[str, Any]], do: list[Any], otherwise: list[Any] | None = None
-    ) -> EtcdTransactionResult:
-        """Run `do` atomically if all comparisons hold, else `otherwise`. Raises NoAnswer if the outcome is unknown."""
-        response = self.call("kv/txn", {"compare": compare, "success": do, "failure": otherwise or []})
-        reads = [answer["response_range"] for answer in response.get("responses") or () if "response_range" in answer]
-        entries = tuple(entry for read in reads for entry in parse_range_response(read))
-        return EtcdTransactionResult(bool(response.get("succeeded")), int(response["header"]["revision"]), entries)
-
-    def get_key(self, key: str) -> EtcdKeyValue | None:
-        """Read one key with a linearizable read; return None if it does not exist. Raises NoAnswer."""
-        return next(parse_range_response(self.call("kv/range", {"key": encode_base64(key)})), None)
-
     def get_prefix(self, prefix: str) -> tuple[EtcdKeyValue, ...]:
         """Read all keys under a prefix, sorted by key, at one revision. Needs quorum. Raises NoAnswer."""
         entries: list[EtcdKeyValue] = []
         revision = "0"
         while True:
-            response = self.call(
-                "kv/range", build_range_request(prefix, entries[-1].key + "\0" if entries else prefix, revision)
-            )
+            response = self.call("kv/range", {**_build_page_request(prefix, entries), "revision": revision})
             revision = response["header"]["revision"] if revision == "0" else revision
-            entries += parse_range_response(response)
+            entries += parse_range(response)
             if not response.get("more"):
                 return tuple(entries)
 
@@ -87,9 +60,9 @@ class EtcdClient:
         """Return one member's revision and its keys under a prefix, with a serializable read that needs no quorum."""
         entries: list[EtcdKeyValue] = []
         while True:
-            request = build_range_request(prefix, entries[-1].key + "\0" if entries else prefix, "0")
+            request = _build_page_request(prefix, entries)
             response = call_etcd(self._web, address, "kv/range", {**request, "serializable": True})
-            entries += parse_range_response(response)
+            entries += parse_range(response)
             if not response.get("more"):
                 return int(response["header"]["revision"]), tuple(entries)
 
@@ -97,51 +70,8 @@ class EtcdClient:
         return {"name": self.name, "addresses": list(self.addresses)}
 
 
-@dataclass(frozen=True)
-class EtcdTransactionResult:
-    """The result of an etcd transaction: whether its comparisons held, its revision and the keys it read."""
-
-    succeeded: bool
-    revision: int
-    rows: tuple[EtcdKeyValue, ...]
-
-
-def build_range_request(prefix: str, start: str, revision: str) -> dict[str, Any]:
-    """Build the range request for one page of the keys under a prefix."""
-    after = prefix[:-1] + chr(ord(prefix[-1]) + 1)
-    return {
-        "key": encode_base64(start),
-        "range_end": encode_base64(after),
-        "limit": str(PAGE_SIZE),
-        "revision": revision,
-    }
-
-
-def parse_range_response(response: Mapping[str, Any]) -> Iterator[EtcdKeyValue]:
-    """Yield the key-value pairs of a range response."""
-    for entry in response.get("kvs") or ():
-        yield EtcdKeyValue(
-            b64decode(entry["key"]).decode(),
-            b64decode(entry.get("value", "")).decode(),
-            int(entry.get("create_revision") or 0),
-            int(entry.get("mod_revision") or 0),
-            str(entry.get("lease") or ""),
-        )
-
-
-def compare_create_revision(key: str, revision: int) -> dict[str, Any]:
-    """Build a comparison that holds if the key was created at `revision`; 0 means that the key does not exist."""
-    return {"target": "CREATE", "result": "EQUAL", "key": encode_base64(key), "create_revision": str(revision)}
-
-
-def build_put_op(key: str, text: str, lease: str = "0") -> dict[str, Any]:
-    """Build a transaction operation that writes a key."""
-    return {"requestPut": {"key": encode_base64(key), "value": encode_base64(text), "lease": lease}}
-
-
-def build_get_op(key: str) -> dict[str, Any]:
-    """Build a transaction operation that reads a key."""
-    return {"requestRange": {"key": encode_base64(key)}}
+def _build_page_request(prefix: str, known: Sequence[EtcdKeyValue]) -> Message:
+    return {**build_prefix_range(prefix, known[-1].key + "\0" if known else ""), "limit": str(PAGE_SIZE)}
 
 
 def build_etcd_clients(fleet: Fleet, keys: ProbeCredentials) -> tuple[EtcdClient, ...]:

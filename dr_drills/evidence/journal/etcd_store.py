@@ -9,14 +9,7 @@ import json
 import time
 from collections.abc import Iterable, Iterator, Sequence
 
-from dr_drills.evidence.journal.etcd_client import (
-    EtcdClient,
-    EtcdKeyValue,
-    build_get_op,
-    build_put_op,
-    build_range_request,
-    compare_create_revision,
-)
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.heads import build_head, parse_head
 from dr_drills.evidence.journal.lock_holder import DrillLockHolder
@@ -25,10 +18,20 @@ from dr_drills.evidence.journal.verify import JournalHead, read_intact_prefix
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.etcd import encode_base64
+from playbooks.host.etcd_api import (
+    EtcdKeyValue,
+    Message,
+    build_delete_op,
+    build_get_op,
+    build_prefix_range,
+    build_put_op,
+    build_range,
+    compare_create_revision,
+)
 
 DRILLS_PREFIX = "/govcloud/drills/"
 DRILL_LOCK_KEY = DRILLS_PREFIX + "lock"
+_READ_LOCK = build_get_op(build_range(DRILL_LOCK_KEY))
 LOCK_TTL_S = 15
 LOCK_GRACE_S = 3.0
 """Extra seconds, beyond the lease TTL, that `drill resume` waits for a possibly dead process's drill lock to expire."""
@@ -73,8 +76,7 @@ class EtcdJournalStore:
 
     def renew_lease(self) -> None:
         """Renew the lock's lease. Raises LockLost if it has expired, or NoAnswer."""
-        response = self.quorum.call("lease/keepalive", {"ID": self._lease})
-        if int((response.get("result") or {}).get("TTL") or 0) <= 0:
+        if not self.quorum.renew_lease(self._lease):
             self._lock_revision = 0
             raise LockLost(Text("the drill lock's lease has expired", "演练锁的租约已到期"))
 
@@ -104,9 +106,8 @@ class EtcdJournalStore:
 
         Raises the same errors as `write`.
         """
-        key = build_event_key(self.run, seq)
-        page = build_range_request(build_events_prefix(self.run), key, "0")
-        self._transact_under_lock([{"requestDeleteRange": {"key": page["key"], "range_end": page["range_end"]}}])
+        replaced = build_prefix_range(build_events_prefix(self.run), build_event_key(self.run, seq))
+        self._transact_under_lock([build_delete_op(replaced)])
 
     def close(self) -> None:
         """Release the drill lock. If etcd cannot be reached, the lock expires with its lease."""
@@ -114,10 +115,8 @@ class EtcdJournalStore:
             lease, self._lease, self._lock_revision = self._lease, "", 0
             _revoke_lease(self.quorum, lease)
 
-    def _transact_under_lock(self, do: list[object]) -> None:
-        answer = self.quorum.transact(
-            [compare_create_revision(DRILL_LOCK_KEY, self._lock_revision)], do, [build_get_op(DRILL_LOCK_KEY)]
-        )
+    def _transact_under_lock(self, do: list[Message]) -> None:
+        answer = self.quorum.transact([compare_create_revision(DRILL_LOCK_KEY, self._lock_revision)], do, [_READ_LOCK])
         if answer.succeeded:
             return
         self._lock_revision = 0
@@ -127,11 +126,9 @@ class EtcdJournalStore:
 
     def _try_lock(self) -> EtcdKeyValue | None:
         """Try once to acquire the lock. Return None on success, else the existing lock key."""
-        lease = str(self.quorum.call("lease/grant", {"TTL": str(self.ttl_s)})["ID"])
+        lease = self.quorum.grant_lease(self.ttl_s)
         put_lock = build_put_op(DRILL_LOCK_KEY, self._me.text(), lease)
-        answer = self.quorum.transact(
-            [compare_create_revision(DRILL_LOCK_KEY, 0)], [put_lock], [build_get_op(DRILL_LOCK_KEY)]
-        )
+        answer = self.quorum.transact([compare_create_revision(DRILL_LOCK_KEY, 0)], [put_lock], [_READ_LOCK])
         if answer.succeeded:
             self._lock_revision, self._lease = answer.revision, lease
             return None
@@ -143,7 +140,7 @@ class EtcdJournalStore:
             self._lock_revision, self._lease = existing.created, existing.lease
             return None
         if holder and holder.is_dead:
-            gone = [{"requestDeleteRange": {"key": encode_base64(DRILL_LOCK_KEY)}}]
+            gone = [build_delete_op(build_range(DRILL_LOCK_KEY))]
             self.quorum.transact([compare_create_revision(DRILL_LOCK_KEY, existing.created)], gone)
             return self._try_lock()
         return existing

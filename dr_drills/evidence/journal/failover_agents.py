@@ -6,11 +6,12 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from dr_drills.evidence.journal.etcd_client import EtcdClient, build_put_op, compare_create_revision
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX
 from health.probes.credentials import ProbeCredentials
 from inventories.components import Component
 from inventories.fleet import Fleet
+from playbooks.host.etcd_api import build_put_op, compare_create_revision
 
 AGENT_PERMIT_KEY = DRILLS_PREFIX + "unattended"
 EVENT_FIELDS = ("at", "from", "to", "by", "observers", "cause")

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from dr_drills.evidence.journal.etcd_client import EtcdClient, EtcdKeyValue
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import (
     DRILLS_PREFIX,
     LOCK_GRACE_S,
@@ -25,6 +25,7 @@ from dr_drills.evidence.journal.merge import MergedEvents, merge_events
 from govcloud.errors import InputInvalid
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
+from playbooks.host.etcd_api import EtcdKeyValue
 
 HEADS_PREFIX = f"{DRILLS_PREFIX}heads/"
 NO_REASON = Text("", "")

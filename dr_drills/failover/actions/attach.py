@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from dr_drills.failover.actions.errors import Refused
-from dr_drills.failover.actions.lease import build_revision_check, run_transaction
+from dr_drills.failover.actions.lease import run_transaction
 from dr_drills.failover.actions.patroni import (
     build_city_source,
     build_dr_source,
@@ -19,7 +19,7 @@ from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_from_first_member
 from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.text import Text
-from health.probes.etcd import encode_base64
+from playbooks.host.etcd_api import build_delete_op, build_put_op, build_range, compare_revision
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -77,15 +77,15 @@ def build_attach_transaction(keys: PatroniKeys, source: dict[str, Any], **more: 
     settings = {**keys.get_json("config"), "standby_cluster": source, **more}
     settings.pop("pause", None)  # The pause kept databases from starting before their upstream was configured.
     config, leader, failover, failsafe = (
-        encode_base64(build_key_path(keys.scope, name)) for name in ("config", "leader", "failover", "failsafe")
+        build_key_path(keys.scope, name) for name in ("config", "leader", "failover", "failsafe")
     )
     return {
-        "compare": [build_revision_check(config, keys.entries["config"].revision)],
+        "compare": [compare_revision(config, keys.entries["config"].revision)],
         "success": [
-            {"requestPut": {"key": config, "value": encode_base64(json.dumps(settings))}},
-            {"requestDeleteRange": {"key": leader}},
-            {"requestDeleteRange": {"key": failover}},
+            build_put_op(config, json.dumps(settings)),
+            build_delete_op(build_range(leader)),
+            build_delete_op(build_range(failover)),
             # Patroni elects only a member of this list, and none while a node outside it has more WAL.
-            {"requestDeleteRange": {"key": failsafe}},
+            build_delete_op(build_range(failsafe)),
         ],
     }

@@ -14,9 +14,10 @@ from dr_drills.failover.observe.keys import PatroniKeys, build_key_path, read_fr
 from dr_drills.failover.observe.nodes import rank_history
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
-from health.probes.etcd import call_etcd, encode_base64
+from health.probes.etcd import call_etcd
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Host
+from playbooks.host.etcd_api import build_delete_op, build_put_op, build_range, compare_revision, encode_base64
 from topology.planning.cluster_state import NO_SITE, ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -97,10 +98,10 @@ def force_promotion(tools: ActionTools, state: ClusterState, context: PlanContex
     # Only a request that names no old leader overrides the `sync` key.
     request = json.dumps({"member": max(standbys, key=lambda host: rank_history(standbys[host])).patroni.name})
     if keys.get_text("failover") != request:
-        leader, failover = (encode_base64(build_key_path(keys.scope, name)) for name in ("leader", "failover"))
+        leader, failover = (build_key_path(keys.scope, name) for name in ("leader", "failover"))
         expiry = call_etcd(client, address, "lease/grant", {"TTL": FORCED_FAILOVER_TTL_S})["ID"]
-        put = {"requestPut": {"key": failover, "value": encode_base64(request), "lease": expiry}}
-        run_transaction(client, address, {"compare": [build_revision_check(leader, 0)], "success": [put]})
+        put = build_put_op(failover, request, expiry)
+        run_transaction(client, address, {"compare": [compare_revision(leader, 0)], "success": [put]})
 
 
 def replace_stalled_primary(tools: ActionTools, primary: Host, site: str, kill_primary: Callable[[], object]) -> None:
@@ -129,29 +130,19 @@ def build_release_transaction(keys: PatroniKeys, member: str) -> dict[str, Any]:
     The transaction applies only if the `leader` and `sync` keys are unchanged. The `failover` key must also name the
     old leader: otherwise Patroni does not check that the candidate is synchronous.
     """
-    leader, sync_key, failover = (
-        encode_base64(build_key_path(keys.scope, name)) for name in ("leader", "sync", "failover")
-    )
-    lease = [build_revision_check(leader, 0)]  # revision 0 matches only a key that does not exist
+    leader, sync_key, failover = (build_key_path(keys.scope, name) for name in ("leader", "sync", "failover"))
+    lease = [compare_revision(leader, 0)]  # revision 0 matches only a key that does not exist
     if keys.leader != NO_SITE:
         lease = [
-            {"target": "VALUE", "result": "EQUAL", "key": leader, "value": encode_base64(keys.leader)},
-            build_revision_check(leader, keys.entries["leader"].revision),
+            {"target": "VALUE", "result": "EQUAL", "key": encode_base64(leader), "value": encode_base64(keys.leader)},
+            compare_revision(leader, keys.entries["leader"].revision),
         ]
     return {
-        "compare": [build_revision_check(sync_key, keys.entries["sync"].revision), *lease],
-        "success": [
-            {"requestDeleteRange": {"key": leader}},
-            {"requestPut": {"key": failover, "value": encode_base64(_build_failover_value(keys, member))}},
-        ],
+        "compare": [compare_revision(sync_key, keys.entries["sync"].revision), *lease],
+        "success": [build_delete_op(build_range(leader)), build_put_op(failover, _build_failover_value(keys, member))],
     }
 
 
 def run_transaction(client: ProbeClient, address: str, document: dict[str, Any]) -> bool:
     """Run an etcd transaction and return whether it was applied. Raises NoAnswer if the outcome is unknown."""
     return bool(call_etcd(client, address, "kv/txn", document).get("succeeded"))
-
-
-def build_revision_check(key: str, revision: int) -> dict[str, Any]:
-    """Return an etcd comparison that succeeds only if the key has not been modified since `revision`."""
-    return {"target": "MOD", "result": "EQUAL", "key": key, "mod_revision": str(revision)}

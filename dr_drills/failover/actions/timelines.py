@@ -8,14 +8,14 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from dr_drills.failover.actions.lease import build_revision_check, run_transaction
+from dr_drills.failover.actions.lease import run_transaction
 from dr_drills.failover.actions.tools import API_TIMEOUT_S, ActionTools
 from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.keys import build_key_path, read_from_first_member
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from health.probes.etcd import encode_base64
 from inventories.fleet import Host
+from playbooks.host.etcd_api import build_put_op, compare_revision
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep
 
@@ -104,14 +104,10 @@ def _power_on_city(tools: ActionTools, context: PlanContext) -> None:
         return
     client = tools.create_client(API_TIMEOUT_S)
     address, keys = read_from_first_member(client, city, context.to)
-    config = encode_base64(build_key_path(keys.scope, "config"))
+    config = build_key_path(keys.scope, "config")
     settings = json.dumps({**keys.get_json("config"), "pause": True})
-    same = build_revision_check(config, keys.entries["config"].revision)
-    if run_transaction(
-        client,
-        address,
-        {"compare": [same], "success": [{"requestPut": {"key": config, "value": encode_base64(settings)}}]},
-    ):
+    same = compare_revision(config, keys.entries["config"].revision)
+    if run_transaction(client, address, {"compare": [same], "success": [build_put_op(config, settings)]}):
         for host in off:
             power.start(host)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from base64 import b64decode
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from functools import partial
@@ -12,19 +11,12 @@ from typing import Any
 from dr_drills.failover.observe.services import PatroniCluster
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from health.probes.etcd import call_etcd, encode_base64
+from health.probes.etcd import call_etcd
 from health.probes.http_client import ProbeClient
 from health.probing import ParallelCaller
 from playbooks.host.database.patroni_leadership import WAIVER
+from playbooks.host.etcd_api import EtcdKeyValue, build_prefix_range, parse_range
 from topology.planning.cluster_state import NO_SITE
-
-
-@dataclass(frozen=True)
-class EtcdValue:
-    """The value of an etcd key, and the revision at which it was last modified."""
-
-    text: str
-    revision: int
 
 
 @dataclass(frozen=True)
@@ -33,7 +25,7 @@ class PatroniKeys:
 
     scope: str
     revision: int
-    entries: Mapping[str, EtcdValue] = field(default_factory=dict)
+    entries: Mapping[str, EtcdKeyValue] = field(default_factory=dict)
     members: tuple[str, ...] = ()
 
     def get_text(self, name: str) -> str:
@@ -91,16 +83,9 @@ def read_patroni_keys(client: ProbeClient, address: str, scope: str, *, serializ
     With `serializable`, that member answers from its own data without a quorum.
     """
     first = build_key_path(scope, "")
-    request = {"key": encode_base64(first), "range_end": encode_base64(first[:-1] + "0"), "serializable": serializable}
-    response = call_etcd(client, address, "kv/range", request)
-    entries = response.get("kvs") or []
+    response = call_etcd(client, address, "kv/range", {**build_prefix_range(first), "serializable": serializable})
     members = call_etcd(client, address, "cluster/member/list", {}).get("members") or []
-    held = {
-        b64decode(entry["key"]).decode().removeprefix(first): EtcdValue(
-            b64decode(entry.get("value", "")).decode(), int(entry.get("mod_revision") or 0)
-        )
-        for entry in entries
-    }
+    held = {row.key.removeprefix(first): row for row in parse_range(response)}
     names = tuple(sorted(str(entry.get("name", "")) for entry in members))
     return PatroniKeys(scope, int((response.get("header") or {}).get("revision") or 0), held, names)
 

@@ -19,7 +19,8 @@ from pathlib import Path
 from typing import Any
 
 from playbooks.host.database.patroni_rest import READ_TIMEOUT_S, fetch_json
-from playbooks.host.etcd import decode_base64, encode_base64, query_member
+from playbooks.host.etcd import query_member
+from playbooks.host.etcd_api import build_range, parse_range
 from playbooks.host.paths import DATA
 from playbooks.host.tls import create_tls_context
 
@@ -71,10 +72,10 @@ def find_start_blocker(cluster: ClusterAddresses) -> str:
 
 def is_standby_cluster(cluster: ClusterAddresses, member: str) -> bool:
     """Return whether this cluster is configured as a standby cluster."""
-    key = encode_base64(f"/service/{cluster.scope}/config")
-    response, saved = query_member(member, "kv/range", {"key": key}), DATA / "patroni.dynamic.json"
-    if entries := response.get("kvs"):
-        return "standby_cluster" in json.loads(decode_base64(entries[0]["value"]))
+    key = build_range(f"/service/{cluster.scope}/config")
+    response, saved = query_member(member, "kv/range", key), DATA / "patroni.dynamic.json"
+    if entries := parse_range(response):
+        return "standby_cluster" in json.loads(entries[0].text)
     # etcd is empty if it was lost with the root disk; Patroni then refills it from its copy in the data directory.
     return "header" in response and saved.exists() and "standby_cluster" in json.loads(saved.read_bytes())
 

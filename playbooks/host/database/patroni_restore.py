@@ -23,7 +23,8 @@ from playbooks.host.database.patroni_catchup import RESERVE, find_recovery_segme
 from playbooks.host.database.patroni_leadership import WRITE_PARTNER
 from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
 from playbooks.host.database.patroni_rewind import REWIND_MARKER
-from playbooks.host.etcd import encode_base64, query_member
+from playbooks.host.etcd import query_member
+from playbooks.host.etcd_api import build_delete_op, build_put_op, build_range
 from playbooks.host.paths import ARCHIVE_QUEUE, DATA, TLS
 from playbooks.host.systemd import systemctl
 from playbooks.host.wal_names import SEGMENT_BYTES, parse_lsn, parse_segment
@@ -188,12 +189,9 @@ def reset_store(system: str, *members: str) -> None:
     prefix = f"/service/{PatroniNode.read().scope}/"
     initialize_key, end = f"{prefix}initialize", f"{prefix[:-1]}0"
     spans = [(prefix, initialize_key), (f"{initialize_key}\0", end)] if system else [(prefix, end)]
-    requests: list[dict[str, Any]] = [
-        {"request_delete_range": {"key": encode_base64(first), "range_end": encode_base64(last)}}
-        for first, last in spans
-    ]
+    requests = [build_delete_op(build_range(first, last)) for first, last in spans]
     if system:
-        requests.append({"request_put": {"key": encode_base64(initialize_key), "value": encode_base64(system)}})
+        requests.append(build_put_op(initialize_key, system))
     if not any(query_member(member, "kv/txn", {"success": requests}).get("succeeded") for member in members):
         raise Refused("the cluster's etcd accepts no writes: see `govcloud status`")
 

@@ -19,7 +19,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.etcd import Connect, EtcdClient, EtcdUnavailable, Transaction, connect_with_host_certificate
+from playbooks.host.etcd import AgentEtcdClient, Connect, EtcdUnavailable, Transaction, connect_with_host_certificate
 from playbooks.host.failover.network import Pinger, reject_connections
 from playbooks.host.failover.policy import (
     HANDOVER_WINDOW_SECONDS,
@@ -87,7 +87,7 @@ class OutcomeLog:
         return code
 
 
-def commit_handover(etcd: EtcdClient, state: ClusterState, handover: Handover, by: str) -> tuple[str, str]:
+def commit_handover(etcd: AgentEtcdClient, state: ClusterState, handover: Handover, by: str) -> tuple[str, str]:
     """Send a handover to etcd, and return an outcome code and its message. Raises EtcdUnavailable."""
     now = datetime.now(UTC).isoformat(timespec="seconds")
     if not etcd.commit(build_transaction(state, handover, etcd.grant_lease(HANDOVER_WINDOW_SECONDS), by, now)):
@@ -106,7 +106,7 @@ class Observer:
         self._name, self._site, self._network = settings["name"], settings["site"], network
         self._addresses: dict[str, str] = {host["name"]: host["address"] for host in cluster["databases"]}
         self._members = [host["address"] for host in sorted(cluster["etcd"], key=lambda m: m["site"] != self._site)]
-        self.etcd = EtcdClient(self._list_members, connect, settings["etcd_timeout_seconds"])
+        self.etcd = AgentEtcdClient(self._list_members, connect, settings["etcd_timeout_seconds"])
         self._vote_key, self._vote_lease = self.cluster.agent_key(f"votes/{self._name}"), ""
         self._log = OutcomeLog(self.cluster.scope)
 
@@ -135,7 +135,7 @@ class Observer:
             return self._log("reachable", "all database hosts are reachable")
         state = self._read_state()
         # The pings are consulted again because the read may have waited for an etcd election.
-        if state.leader is None or state.leader.value not in self._list_lost_hosts():
+        if state.leader is None or state.leader.text not in self._list_lost_hosts():
             self._withdraw_vote()
             return self._log("primary-not-lost", "an unreachable database host does not hold the lease")
         if self._cast_vote(state, state.leader.revision):
@@ -155,7 +155,7 @@ class Observer:
             format_sample("govcloud_failovers_remaining", remaining, scope=scope),
         ]
         with contextlib.suppress(ValueError, KeyError, TypeError):  # A damaged record must not stop the agent.
-            event = json.loads(last.value if last else "")
+            event = json.loads(last.text if last else "")
             labels = {"scope": scope, "from": event["from"], "to": event["to"]}
             at = datetime.fromisoformat(event["at"]).timestamp()
             lines.append(format_sample("govcloud_failover_last_timestamp_seconds", round(at), **labels))

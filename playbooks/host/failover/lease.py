@@ -12,7 +12,8 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
 
-from playbooks.host.etcd import Connect, EtcdUnavailable, decode_base64, encode_base64, send_request
+from playbooks.host.etcd import Connect, EtcdUnavailable, send_request
+from playbooks.host.etcd_api import build_range, parse_range
 
 OUTAGE_SECONDS = 3.0
 QUIET_INTERVAL_S = 3.0
@@ -39,7 +40,7 @@ class Member:
 
     def __init__(self, scope: str, address: str, connect: Connect) -> None:
         self.address, self._connect = address, connect
-        self._key = {"key": encode_base64(f"/service/{scope}/leader")}
+        self._key = build_range(f"/service/{scope}/leader")
         self._connection: http.client.HTTPConnection | None = None
         self.is_watched = False
         self.has_news = threading.Event()
@@ -53,7 +54,7 @@ class Member:
         except EtcdUnavailable:
             self.close()
             raise
-        holder = decode_base64(body["kvs"][0].get("value", "")) if body.get("kvs") else None
+        holder = next((row.text for row in parse_range(body)), None)
         return LeaseReading(holder, int(body["header"]["revision"]), sent)
 
     def watch_lease(self) -> Iterator[None]:

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from playbooks.host.database.patroni_leadership import REVERTED_TAG
-from playbooks.host.etcd import Entry, Transaction
+from playbooks.host.etcd import Transaction
+from playbooks.host.etcd_api import EtcdKeyValue
 
 PREFIX = "/govcloud/failover/"
 PLAN_LOCK = "/govcloud/drills/lock"
@@ -90,10 +91,10 @@ class ClusterState:
     """The etcd keys of one Patroni cluster and its failover agents, read linearizably at one revision."""
 
     cluster: Cluster
-    entries: Mapping[str, Entry]
+    entries: Mapping[str, EtcdKeyValue]
 
     @property
-    def leader(self) -> Entry | None:
+    def leader(self) -> EtcdKeyValue | None:
         return self.entries.get(self.cluster.patroni_key("leader"))
 
     @property
@@ -108,12 +109,12 @@ class ClusterState:
     def parse_patroni_key(self, name: str) -> dict[str, Any]:
         """Parse the JSON in one of Patroni's etcd keys; return {} if the key is missing or invalid."""
         entry = self.entries.get(self.cluster.patroni_key(name))
-        return _parse_object(entry.value) if entry else {}
+        return _parse_object(entry.text) if entry else {}
 
     def list_votes(self, term: int) -> dict[str, Vote]:
         """Return the failover votes against the primary whose leader key has the revision `term`, by etcd key."""
         prefix = self.cluster.agent_key("votes/")
-        fields = {key: _parse_object(entry.value) for key, entry in self.entries.items() if key.startswith(prefix)}
+        fields = {key: _parse_object(entry.text) for key, entry in self.entries.items() if key.startswith(prefix)}
         return {
             key: Vote(str(vote.get("observer")), str(vote.get("site")), term, tuple(vote.get("reachable") or ()))
             for key, vote in fields.items()
@@ -133,7 +134,7 @@ def decide_handover(state: ClusterState) -> Handover | Refusal:
     """Decide whether to move the leader lease to a synchronous standby; return the handover or the refusal."""
     if state.leader is None:
         return Refusal("no-leader", "no host holds the lease; Patroni is electing a primary")
-    primary = state.leader.value
+    primary = state.leader.text
     if isinstance(standbys := _list_candidates(state, primary), Refusal):
         return standbys
     votes = state.list_votes(state.leader.revision)
@@ -147,7 +148,7 @@ def decide_handover(state: ClusterState) -> Handover | Refusal:
 
 def decide_stall_handover(state: ClusterState, host: str, cause: str) -> Handover | Refusal:
     """Decide whether `host`, which cannot write, gives its lease to a synchronous standby that can."""
-    if state.leader is None or state.leader.value != host:
+    if state.leader is None or state.leader.text != host:
         return Refusal("not-primary", "it does not hold the lease")
     if isinstance(standbys := _list_candidates(state, host), Refusal):
         return standbys
@@ -180,7 +181,7 @@ def _check_cluster_mode(state: ClusterState) -> Refusal | None:
     if config.get("synchronous_mode") is not True:
         return Refusal("asynchronous", "commits do not wait for a named synchronous standby")
     lock, permit = state.entries.get(PLAN_LOCK), state.entries.get(PLAN_PERMIT)
-    if lock and not (permit and permit.value == str(lock.created)):
+    if lock and not (permit and permit.text == str(lock.created)):
         return Refusal("plan-running", "a govcloud plan is running; Patroni fails over if the lease expires")
     return None
 
@@ -217,7 +218,7 @@ def build_transaction(state: ClusterState, handover: Handover, slot_lease: str, 
         puts=(
             # The fence. The value stays, but its revision changes: the old primary can stop waiting for the candidate
             # only by a compare-and-swap on the revision that it read while it held the lease.
-            (sync, state.entries[sync].value, ""),
+            (sync, state.entries[sync].text, ""),
             # Patroni checks that the candidate is synchronous only if the old leader is named too.
             (
                 cluster.patroni_key("failover"),

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from playbooks.host.etcd import Connect, EtcdClient, EtcdUnavailable, Transaction, connect_with_host_certificate
+from playbooks.host.etcd import AgentEtcdClient, Connect, EtcdUnavailable, Transaction, connect_with_host_certificate
 from playbooks.host.failover.agent import OutcomeLog, commit_handover
 from playbooks.host.failover.policy import Cluster, ClusterState, Refusal, decide_stall_handover
 from playbooks.host.failover.probes import LocalPostgresql
@@ -36,7 +36,7 @@ class StallResponder:
         self._name, self._probes, cluster = settings["name"], probes, settings["cluster"]
         self._cluster = Cluster.from_settings(cluster)
         members = [host["address"] for host in sorted(cluster["etcd"], key=lambda m: m["site"] != settings["site"])]
-        self.etcd = EtcdClient(lambda: members, connect, ETCD_TIMEOUT_SECONDS)
+        self.etcd = AgentEtcdClient(lambda: members, connect, ETCD_TIMEOUT_SECONDS)
         self._log = OutcomeLog(self._cluster.scope)
         self._lease, self._renewed_at, self._healthy_since = "", -math.inf, math.inf
 

@@ -16,12 +16,13 @@ from commands.registration import run_cli
 from dr_drills.drills.guards import stop, stop_switch
 from dr_drills.drills.guards.running import RUNNING_PREFIX, DrillActivity
 from dr_drills.drills.guards.stop_switch import REQUESTS_PREFIX, StopRequest, StopSwitch, watch_stop_switch
-from dr_drills.evidence.journal.etcd_client import EtcdClient, build_put_op
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.home import StateDirectory
 from govcloud.polling import wait_until
+from playbooks.host.etcd_api import build_put_op
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.journal.conftest import Trio
 from tests.dr_drills.pretence import KEYS

@@ -14,6 +14,7 @@ from dr_drills.evidence.journal.etcd_store import DRILLS_PREFIX
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from govcloud.parallel import NoAnswer
 from health.probes import etcd
+from playbooks.host.etcd_api import encode_base64
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
@@ -102,6 +103,6 @@ def trio(members: Trio, monkeypatch: pytest.MonkeyPatch) -> Trio:
     """Return the etcd cluster with all members running and no drill keys."""
     monkeypatch.setattr(etcd, "PORT", members.client)
     members.heal()
-    everything = {"key": etcd.encode_base64(DRILLS_PREFIX), "range_end": etcd.encode_base64(DRILLS_PREFIX[:-1] + "0")}
+    everything = {"key": encode_base64(DRILLS_PREFIX), "range_end": encode_base64(DRILLS_PREFIX[:-1] + "0")}
     members.quorum().call("kv/deleterange", everything)
     return members

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.etcd_client import EtcdClient, build_put_op
+from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import (
     DRILL_LOCK_KEY,
     EtcdHeadDestination,
@@ -29,7 +29,7 @@ from dr_drills.evidence.journal.replication import ReplicationTargets, fetch_run
 from dr_drills.evidence.journal.store import Superseded
 from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.errors import GateRefused, GovcloudError
-from health.probes.etcd import encode_base64
+from playbooks.host.etcd_api import build_put_op, encode_base64
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.evidence.journal.conftest import ADDRESSES, TTL_S, Trio
 from tests.dr_drills.evidence.journal.test_verify import build_chain

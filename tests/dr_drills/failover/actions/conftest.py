@@ -12,6 +12,7 @@ import pytest
 from govcloud.parallel import NoAnswer
 from health.probes import etcd
 from health.probes.http_client import ProbeClient
+from playbooks.host.etcd_api import encode_base64
 from tests.dr_drills.pretence import AUTHORITY, KEYS, certified
 from tests.ports import free_port
 
@@ -40,7 +41,7 @@ def store(member: int, monkeypatch: pytest.MonkeyPatch) -> ProbeClient:
     client, until = ProbeClient(KEYS, 5), time.monotonic() + 20
     while True:
         try:
-            everything = {"key": etcd.encode_base64("/"), "range_end": etcd.encode_base64("0")}
+            everything = {"key": encode_base64("/"), "range_end": encode_base64("0")}
             etcd.call_etcd(client, LOOPBACK, "kv/deleterange", everything)
         except NoAnswer:
             if time.monotonic() > until:

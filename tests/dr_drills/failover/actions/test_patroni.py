@@ -12,9 +12,10 @@ import pytest
 from dr_drills.failover.actions import patroni
 from dr_drills.failover.actions.errors import Refused
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.observe.keys import EtcdValue, PatroniKeys
+from dr_drills.failover.observe.keys import PatroniKeys
 from govcloud.parallel import NoAnswer
 from health.probes import patroni as probe
+from playbooks.host.etcd_api import EtcdKeyValue
 from tests.dr_drills import city
 from tests.dr_drills.error_codes import raises_code
 from tests.dr_drills.failover.actions.scripted import CONTEXT, HEALTHY, LOST, step, tools
@@ -51,7 +52,7 @@ def local_patroni(
 
 
 def held(leader: str = city.PRIMARY) -> PatroniKeys:
-    return PatroniKeys("citizen-db", 9, {"leader": EtcdValue(leader, 3), "sync": EtcdValue(SYNC, 4)})
+    return PatroniKeys("citizen-db", 9, {"leader": EtcdKeyValue(leader, 3), "sync": EtcdKeyValue(SYNC, 4)})
 
 
 @pytest.mark.parametrize(("rule", "waiver"), [(PROMOTE_DR, {"second_site_waived": True}), (DR_TAKES_OVER, {})])

@@ -10,7 +10,7 @@ import pytest
 
 from dr_drills.failover.observe.cluster_state import PollSnapshot, build_cluster_states, build_unfenced_status
 from dr_drills.failover.observe.evidence import OffProof, OffProofKind, StepEvidence, VerifiedWrite
-from dr_drills.failover.observe.keys import EtcdValue, PatroniKeys
+from dr_drills.failover.observe.keys import PatroniKeys
 from govcloud.text import Text
 from health.probes.etcd import EtcdReading, read_etcd
 from health.probes.patroni import read_patroni
@@ -18,6 +18,7 @@ from health.probes.proxy import ProxyReading, read_proxy
 from health.readings import Readings
 from inventories.components import Component
 from inventories.fleet import Fleet
+from playbooks.host.etcd_api import EtcdKeyValue
 from tests.dr_drills import city
 from topology.planning.cluster_state import (
     NO_SITE,
@@ -49,7 +50,7 @@ def build_keys(scope: str = CITY, members: tuple[str, ...] = (), **keys: Any) ->
         for name, value in values.items()
         if value is not None
     }
-    return PatroniKeys(scope, 9, {name: EtcdValue(text, 7) for name, text in texts.items()}, members or ALL)
+    return PatroniKeys(scope, 9, {name: EtcdKeyValue(text, 7) for name, text in texts.items()}, members or ALL)
 
 
 def build_dr_keys(**keys: Any) -> PatroniKeys:

@@ -40,7 +40,7 @@ def answers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Answers:
                 return {"members": [{}] * members} if members else {}
             if question is not None:
                 assert base64.b64decode(question["key"]) == b"/service/records/config"
-                return {"kvs": [{"value": base64.b64encode(json.dumps(own).encode()).decode()}]}
+                return {"kvs": [{"key": "AA==", "value": base64.b64encode(json.dumps(own).encode()).decode()}]}
             who = "dr" if DR in url else "peer"
             return told.get(f"{who}_{url.rpartition('/')[2]}", {})
 

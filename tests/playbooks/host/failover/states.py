@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from playbooks.host.etcd import Entry
+from playbooks.host.etcd_api import EtcdKeyValue
 from playbooks.host.failover.policy import Cluster, ClusterState, Vote
 
 CLUSTER = Cluster("db", {"db-a": "a", "db-b": "b"})
@@ -34,4 +34,6 @@ def build_vote(site, reachable=("db-b",), term=TERM, host="etcd"):
 def build_state(keys):
     """Return the healthy cluster with some keys changed; None deletes a key."""
     values = {**HEALTHY, **keys}
-    return ClusterState(CLUSTER, {key: Entry(text, TERM, TERM) for key, text in values.items() if text is not None})
+    return ClusterState(
+        CLUSTER, {key: EtcdKeyValue(text, TERM, TERM) for key, text in values.items() if text is not None}
+    )

@@ -28,8 +28,8 @@ def test_second_site_completes_the_handover_and_status_sees_the_record(agents) -
 
     after = agents.read()
     assert LEADER not in after
-    assert json.loads(after[FAILOVER].value) == {"leader": "db-a", "member": "db-b"}
-    assert after[SYNC].value == before[SYNC].value
+    assert json.loads(after[FAILOVER].text) == {"leader": "db-a", "member": "db-b"}
+    assert after[SYNC].text == before[SYNC].text
     assert after[SYNC].revision > before[SYNC].revision
     second.refresh_metrics()
     reading = parse_host_metrics(
@@ -119,5 +119,5 @@ def test_agent_frozen_at_any_request_does_not_act_on_what_it_read_before(agents,
     assert agents.start("c", hook)[0].check_primary() != "handed-over"
 
     assert len(requests) >= request_number
-    assert {key: agents.read()[key].value for key in (LEADER, *meanwhile)} == {LEADER: "db-a", **meanwhile}
+    assert {key: agents.read()[key].text for key in (LEADER, *meanwhile)} == {LEADER: "db-a", **meanwhile}
     assert agents.count_events() == 0

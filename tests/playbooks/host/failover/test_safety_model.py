@@ -15,7 +15,7 @@ from functools import cache
 from typing import NamedTuple
 
 from playbooks.host.database.patroni_leadership import LeaderCandidate, encode
-from playbooks.host.etcd import Entry
+from playbooks.host.etcd_api import EtcdKeyValue
 from playbooks.host.failover.policy import ClusterState, Handover, build_transaction, decide_handover
 from tests.playbooks.host.failover.states import CLUSTER, SYNC, build_vote
 
@@ -160,7 +160,7 @@ def list_leader_steps(world, index, rules):
 def plan_handover(etcd, rules):
     votes = {key: value for site in "abc" for key, value in build_vote(site, NAMES, term=1).items()}
     values = {**votes, **{PREFIX + key: value for key, value in list_values(etcd).items()}}
-    state = ClusterState(CLUSTER, {key: Entry(value, 1) for key, value in values.items()})
+    state = ClusterState(CLUSTER, {key: EtcdKeyValue(value, 1) for key, value in values.items()})
     if not isinstance(decision := decide_handover(state), Handover):
         return None
     transaction = build_transaction(state, decision, "lease", "agent", "now")

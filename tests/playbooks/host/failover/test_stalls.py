@@ -54,8 +54,8 @@ def test_stalled_primary_hands_over_and_records_the_cause(agents, hosts) -> None
     assert primary.respond(STALL, 11) == "handed-over"
 
     (event,) = agents.read(CLUSTER.agent_key("events/")).values()
-    assert json.loads(event.value)["cause"] == STALL.cause
-    assert json.loads(agents.read()[FAILOVER].value) == {"leader": "db-a", "member": "db-b"}
+    assert json.loads(event.text)["cause"] == STALL.cause
+    assert json.loads(agents.read()[FAILOVER].text) == {"leader": "db-a", "member": "db-b"}
     assert LEADER not in agents.read()
 
 

@@ -15,11 +15,11 @@ from types import SimpleNamespace
 import pytest
 from jinja2 import Environment
 
-from health.probes.etcd import encode_base64
 from health.probes.exporter import parse_host_metrics
 from inventories.operator_credentials import OPERATOR
 from playbooks.host.database import patroni_boot, patroni_restore
 from playbooks.host.etcd import Transaction
+from playbooks.host.etcd_api import encode_base64
 from playbooks.host.failover.agent import Observer, Reachability
 from playbooks.host.failover.lease import Member
 from tests.dr_drills.pretence import AUTHORITY
