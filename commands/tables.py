@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
-from commands.durations import add_write_outage, format_duration
 from govcloud.console import Cell, Table
+from govcloud.durations import format_duration
 from govcloud.text import NOTHING, Text
 
 if TYPE_CHECKING:
@@ -229,3 +229,12 @@ def verify_tables(report: StatesReport) -> Iterator[Table]:
     yield Table((_STACK, Text("problem", "问题")), problems)
     valid = sum(1 for row in report.rows if not row.problems)
     yield Table((Text("stacks", "堆栈"), Text("valid", "完好")), ((str(len(report.rows)), str(valid)),))
+
+
+def add_write_outage(what: Text, seconds: float | None, *, stop: bool) -> Text:
+    """Append the expected write outage to `what`, the description of a server change, if `stop` is true."""
+    if not stop:
+        return what
+    en = "until each server is back" if seconds is None else f"for up to {seconds:.0f} s"
+    zh = "在各服务器恢复之前" if seconds is None else f"最长 {seconds:.0f} 秒"
+    return Text(f"{what.en}, one at a time; no writes {en}", f"{what.zh}，逐台进行；{zh}无法写入")

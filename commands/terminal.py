@@ -9,9 +9,9 @@ from functools import partial
 from threading import Event, Thread
 from typing import TYPE_CHECKING
 
-from commands.durations import format_duration
 from commands.tables import confirm_tables
 from govcloud.console import Console, Table
+from govcloud.durations import format_duration
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 

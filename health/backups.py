@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
+from govcloud.durations import format_duration
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, probe_failure, unknown
@@ -139,13 +140,6 @@ def _is_standby_cluster(fleet: Fleet, readings: Readings, scope: str) -> bool | 
     statuses = [readings.of(read_patroni)[host.name] for host in servers]
     roles = [status.role for status in statuses if isinstance(status, PatroniReading)]
     return "primary" not in roles if roles else None
-
-
-def format_duration(seconds: float) -> str:
-    """Format a duration in seconds as `42s`, `12m`, `5h` or `3d`."""
-    steps = ((1, "s", 120), (60, "m", 7200), (3600, "h", 172_800))
-    size, unit = next(((size, unit) for size, unit, below in steps if seconds < below), (86_400, "d"))
-    return f"{seconds / size:.0f}{unit}"
 
 
 def _check_backup_exists(view: BackupView) -> Iterator[HealthFinding]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from commands.assess.tables import GRADES, Titles, make_columns
-from commands.durations import add_write_outage
+from commands.tables import add_write_outage
 from govcloud.console import Cell, Table
 from govcloud.text import Text, abbreviate_names
 from topology.assess.components import ComponentKind, FailureComponent

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from commands.assess.tables import Titles, label_failures
-from commands.durations import format_duration
+from govcloud.durations import format_duration
 from govcloud.text import Text
 from topology.assess.labels import abbreviate_titles
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from commands.durations import format_duration
 from govcloud.console import Cell, Table
+from govcloud.durations import format_duration
 from govcloud.text import Text, abbreviate_names
 from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_titles, label_component

@@ -12,10 +12,11 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from commands.dashboard.focus import choose_focus, list_real_failovers
-from commands.dashboard.outage_rows import format_span, group_outages
+from commands.dashboard.outage_rows import group_outages
 from commands.drill.events import format_event, format_incident_event
 from commands.pages import load_page_templates
 from commands.status.summary import APPLICATION_LABELS, HEALTH_LABELS, sort_applications, summarize_status
+from govcloud.durations import format_span
 from govcloud.text import Text
 from govcloud.times import localize_times
 from topology.language.labels import VERDICTS

@@ -6,8 +6,8 @@ import os
 import time
 from pathlib import Path
 
-from commands.durations import format_duration
 from govcloud.console import Console, Table
+from govcloud.durations import format_duration
 from govcloud.text import NOTHING, Text
 
 UPDATE_COLUMNS = (

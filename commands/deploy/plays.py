@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
-from commands.durations import format_duration
 from commands.tables import run_tables
 from commands.terminal import ConsoleTerminal
 from govcloud.console import Cell, Console, Table
+from govcloud.durations import format_duration
 from govcloud.text import Text, abbreviate_names
 
 if TYPE_CHECKING:

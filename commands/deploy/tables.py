@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.deploy.plays import configure_tables
-from commands.durations import format_duration
 from commands.tables import affected_servers_table, plan_tables, run_tables
 from govcloud.console import Console, Table
+from govcloud.durations import format_duration
 from govcloud.text import Text
 
 if TYPE_CHECKING:

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from commands.durations import format_duration
 from commands.injector import find_lab
 from govcloud.console import Cell, Console, Table
+from govcloud.durations import format_duration
 from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown, WrongUsage
 from govcloud.files import write_atomically
 from govcloud.text import Text

@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from commands.drill.events import format_longest_outage, format_rows_lost
-from commands.durations import format_duration
 from commands.registration import run_command
 from govcloud.console import Console, choose_language
+from govcloud.durations import format_duration
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 

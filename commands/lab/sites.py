@@ -7,8 +7,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from commands.durations import format_duration
 from govcloud.console import Console, Table
+from govcloud.durations import format_duration
 from govcloud.text import Text
 
 if TYPE_CHECKING:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from commands.durations import format_duration
 from govcloud.console import Console, Table
+from govcloud.durations import format_duration
 from govcloud.errors import WrongUsage
 from govcloud.text import Text, abbreviate_names, join_texts
 

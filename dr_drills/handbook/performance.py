@@ -15,13 +15,13 @@ from dr_drills.papers.wording import (
     NOT_MEASURED,
     RESULT,
     describe_time_zone,
-    format_limit,
     format_time,
     join_names,
     label_value,
     make_sentence,
 )
 from dr_drills.papers.year_plan import YearPlan
+from govcloud.durations import format_limit
 from govcloud.text import Text
 from topology.assess.summary import summarize_assessment
 from topology.formats.assessment_report import AssessmentReport

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dr_drills.papers.paper import CellPart, GridTable, PaperBlock, PaperCell, StyledText, Subheading
-from dr_drills.papers.wording import NOT_DECLARED, format_limit, join_names, label_value, name_site
+from dr_drills.papers.wording import NOT_DECLARED, join_names, label_value, name_site
+from govcloud.durations import format_limit
 from govcloud.text import Text
 from topology.derived.backup_policy import BackupPolicy, map_backup_policies
 from topology.derived.rehearsal_intervals import get_rehearsal_interval_s

@@ -9,8 +9,9 @@ from dr_drills.coverage.subjects import FailureCoverage, SubjectCoverage
 from dr_drills.papers.account import ENVIRONMENTS
 from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText
 from dr_drills.papers.verification import RESULT_LABELS
-from dr_drills.papers.wording import NONE, capitalize, format_date, format_limit, join_names
+from dr_drills.papers.wording import NONE, capitalize, format_date, join_names
 from dr_drills.papers.year_plan import YearPlan
+from govcloud.durations import format_limit
 from govcloud.text import Text
 from topology.language.time_zones import to_local_time
 from topology.model import Cloud

@@ -19,7 +19,6 @@ from dr_drills.papers.wording import (
     NOT_RECORDED,
     RESULT,
     capitalize,
-    format_limit,
     format_measured_seconds,
     join_names,
     label_value,
@@ -28,6 +27,7 @@ from dr_drills.papers.wording import (
     name_target,
     read_text,
 )
+from govcloud.durations import format_limit
 from govcloud.text import Text
 from topology.derived.rehearsals import add_dependents
 from topology.model import Cloud

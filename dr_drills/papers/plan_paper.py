@@ -30,7 +30,6 @@ from dr_drills.papers.wording import (
     capitalize,
     describe_time_zone,
     format_date,
-    format_limit,
     format_time,
     join_names,
     label_value,
@@ -41,6 +40,7 @@ from dr_drills.papers.wording import (
 )
 from dr_drills.papers.year_plan import YearPlan
 from dr_drills.papers.year_schedule import MAX_STARTS, PlanItem, PlannedStart
+from govcloud.durations import format_limit
 from govcloud.text import Text
 from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Cloud

@@ -17,7 +17,6 @@ NOT_MEASURED = Text("Not measured", "未测量")
 NOT_RECORDED = Text("Not recorded", "未记录")
 SERIAL_NUMBER = Text("No.", "序号")
 RESULT = Text("Result", "结果")
-_UNITS = ((86400, Text("d", "天")), (3600, Text("h", "小时")), (60, Text("min", "分钟")), (1, Text("s", "秒")))
 
 
 def format_date(day: date) -> Text:
@@ -55,12 +54,6 @@ def describe_time_zone(cloud: Cloud, time: datetime) -> Text:
 
 def format_measured_seconds(seconds: float | None) -> Text:
     return NOT_MEASURED if seconds is None else Text(f"{seconds:.1f} s", f"{seconds:.1f} 秒")
-
-
-def format_limit(seconds: float) -> Text:
-    """Format a declared duration in the largest unit that divides it."""
-    size, unit = next((pair for pair in _UNITS if seconds and seconds % pair[0] == 0), _UNITS[-1])
-    return Text(f"{seconds / size:g} {unit.en}", f"{seconds / size:g} {unit.zh}")
 
 
 def join_names(names: Iterable[Text | str]) -> Text:

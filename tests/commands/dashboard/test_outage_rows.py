@@ -6,7 +6,8 @@ from datetime import timedelta
 
 import pytest
 
-from commands.dashboard.outage_rows import format_span, group_outages
+from commands.dashboard.outage_rows import group_outages
+from govcloud.durations import format_span
 from govcloud.text import NOTHING
 from operations.live.outages import DATABASE, Outage
 from tests.dr_drills.city import AT
