@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -12,6 +11,7 @@ from pydantic import AwareDatetime, BaseModel, ValidationError
 
 from govcloud.files import write_atomically
 from govcloud.home import StateDirectory
+from playbooks.host.metrics import format_header, format_sample
 from topology.derived.applications import find_application
 from topology.language.drill_requirements import TEST_FAILOVER
 from topology.language.time_zones import drill_calendars
@@ -127,15 +127,12 @@ def render_scheduled_metrics(run: ScheduledRun) -> str:
     The drill's name is in the label `schedule`, because the label `drill` marks the alerts that a drill causes.
     """
     labels = {"schedule": run.drill, **run.model_dump(include={"calendar", "controller", "outcome", "code"})}
-    selector = ",".join(f"{name}={json.dumps(value)}" for name, value in labels.items())
     next_due = run.next_due.timestamp() if run.next_due else "+Inf"
     metrics = (
         ("timestamp_seconds", "When a scheduled drill reached this outcome.", (run.ended or run.began).timestamp()),
         ("next_timestamp_seconds", "The first scheduled time after this attempt.", next_due),
     )
-    # The node exporter drops a metric whose help differs between files, and without help it uses the file's name.
     return "".join(
-        f"# HELP {METRIC_PREFIX}_{name} {about}\n# TYPE {METRIC_PREFIX}_{name} gauge\n"
-        f"{METRIC_PREFIX}_{name}{{{selector}}} {value}\n"
+        format_header(f"{METRIC_PREFIX}_{name}", about) + format_sample(f"{METRIC_PREFIX}_{name}", value, **labels)
         for name, about, value in metrics
     )

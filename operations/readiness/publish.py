@@ -14,18 +14,18 @@ from health.verdicts import Verdict
 from operations.readiness.checks import ReadinessReport
 from operations.readiness.evidence import ACCESS_TIMEOUT_S, RecoveryEvidence
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.host.metrics import format_header, format_sample
 
 PASSED_METRIC, TIME_METRIC = "govcloud_readiness_passed", "govcloud_readiness_timestamp_seconds"
 
 
 def render_readiness_metrics(report: ReadinessReport, controller: str, at: float) -> str:
-    # The node exporter drops a metric whose help differs between files, and without help it uses the file's name.
-    lines = [f"# HELP {PASSED_METRIC} 0 if a readiness check failed or is unknown.", f"# TYPE {PASSED_METRIC} gauge"]
+    text = format_header(PASSED_METRIC, "0 if a readiness check failed or is unknown.")
     for result in report.results:
         has_passed = result.verdict in {Verdict.PASS, Verdict.WARNING}
-        lines.append(f'{PASSED_METRIC}{{controller="{controller}",check="{result.check.name}"}} {has_passed:d}')
-    lines += [f"# HELP {TIME_METRIC} When the readiness checks last ran.", f"# TYPE {TIME_METRIC} gauge"]
-    return "\n".join([*lines, f'{TIME_METRIC}{{controller="{controller}"}} {at:.0f}\n'])
+        text += format_sample(PASSED_METRIC, int(has_passed), controller=controller, check=result.check.name)
+    text += format_header(TIME_METRIC, "When the readiness checks last ran.")
+    return text + format_sample(TIME_METRIC, round(at), controller=controller)
 
 
 def publish_readiness(cloud: DeployedCloud, evidence: RecoveryEvidence, report: ReadinessReport) -> None:
