@@ -13,7 +13,11 @@ _RUNS = re.compile(r"(\D*)(\d*)")
 
 
 def is_newer(version: str, than: str) -> bool:
-    """Return whether `version` is newer by deb-version(7). This avoids dpkg, which an operator's machine may lack."""
+    """Return whether `version` is newer by deb-version(7).
+
+    `status` also runs where there is no dpkg. python-debian is under the GPL, and univers rejects versions that dpkg
+    accepts.
+    """
     for ours, theirs in zip(_split_version(version), _split_version(than), strict=True):
         for one, other in zip_longest(_RUNS.findall(ours), _RUNS.findall(theirs), fillvalue=("", "")):
             if _sort_key(*one) != _sort_key(*other):
