@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 from pathlib import Path
 
@@ -42,7 +43,9 @@ command(app, "init")(init)
 def main() -> None:
     """Run the command line and exit with its code."""
     # A large topology allocates many long-lived objects; at the default threshold GC took an eighth of the run time.
-    gc.set_threshold(100_000, 20, 20)
+    gc.set_threshold(250_000, 20, 20)
+    # At exit, Python would search all modules and models for cycles, only to free memory that it is about to return.
+    atexit.register(gc.freeze)
     run_and_exit(app)
 
 
