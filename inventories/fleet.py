@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, Self
@@ -106,8 +106,7 @@ class Fleet:
     hosts: tuple[Host, ...]
 
     @classmethod
-    def from_variables(cls, variables: HostVariables, only: Collection[str] = ()) -> Self:
-        """Build a fleet from inventory variables: all hosts, or only those of the services in `only`."""
+    def from_variables(cls, variables: HostVariables) -> Self:
         hosts = (
             Host(
                 name,
@@ -120,7 +119,7 @@ class Fleet:
             )
             for name, host_vars in variables.items()
         )
-        return cls(tuple(host for host in hosts if not only or host.service in only))
+        return cls(tuple(hosts))
 
     def get_host(self, name: str) -> Host:
         """Return the host of this name. Raises KeyError if there is none."""

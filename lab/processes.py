@@ -118,9 +118,9 @@ def uptime_s(pid: int) -> float:
     return 0.0
 
 
-def kill_processes(targets: Collection[int], *, seconds: float = 5.0) -> None:
-    """Send SIGKILL to the processes and wait up to `seconds` for them to exit."""
+def kill_processes(targets: Collection[int]) -> None:
+    """Send SIGKILL to the processes and wait up to five seconds for them to exit."""
     for pid in targets:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
-    wait_until(lambda: not any(is_alive(pid) for pid in targets), seconds, 0.02)
+    wait_until(lambda: not any(is_alive(pid) for pid in targets), 5.0, 0.02)

@@ -22,16 +22,15 @@ from lab.layout import LabLayout
 from lab.locks import file_lock
 from lab.namespaces import is_in_lab_namespace
 from lab.openstack import config, database, install, launch, template
+from lab.openstack.config import BootMode
 from lab.passwords import LabPasswords, ensure_passwords, write_private
 from lab.power_state import read_powered_off
 from lab.services import SERVICES, OpenStackService
-from lab.settings import resolve_boot_mode
 from lab.site import LabSite, plan_sites
 from lab.site_identity import set_site_identity
 from topology.model import Cloud
 
 StageListener = Callable[[str, str, float], None]
-Started = dict[OpenStackService, list[LabSite]]
 
 
 @dataclass(frozen=True)
@@ -272,3 +271,16 @@ def _clouds_yaml_hint(layout: LabLayout, file: Path) -> Text:
         f"{layout.clouds_yaml} was not written by the lab and is unchanged; run: export OS_CLIENT_CONFIG_FILE={file}",
         f"{layout.clouds_yaml} 是您自己的文件，未作改动：请执行 export OS_CLIENT_CONFIG_FILE={file}",
     )
+
+
+def resolve_boot_mode(layout: LabLayout, wanted: BootMode | None) -> BootMode:
+    """Store and return the boot mode, which selects the Nova servers that really boot as containers.
+
+    The mode is `wanted` if given, else the stored mode, else "services".
+    """
+    path = layout.root / "settings.json"
+    stored = json.loads(path.read_text()) if path.exists() else {}
+    boot: BootMode = wanted or stored.get("boot", "services")
+    if boot != stored.get("boot"):
+        write_private(path, json.dumps({**stored, "boot": boot}))
+    return boot

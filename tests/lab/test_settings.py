@@ -9,7 +9,7 @@ import pytest
 
 from lab.layout import LabLayout, resolve_layout
 from lab.power_state import read_powered_off, write_powered_off
-from lab.settings import resolve_boot_mode
+from lab.up import resolve_boot_mode
 
 
 @pytest.fixture

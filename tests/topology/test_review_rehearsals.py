@@ -19,7 +19,7 @@ from tests.topology.changes import QUANZHOU_DATA, load_cases
 from tests.topology.rehearsal_town import APPLICATIONS, build_rehearsal_town
 from tests.topology.town import ROOT
 from topology.addressing.ledger import load_address_plan
-from topology.assess.repeat_drills import list_drills_to_repeat
+from topology.assess.comparison import list_drills_to_repeat
 from topology.checks.rehearsals import explain_data_loss, list_production_refusals
 from topology.derived.calendars import evaluate_schedules
 from topology.derived.production_faults import SCENARIO_FAULTS

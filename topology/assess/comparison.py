@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -17,11 +17,13 @@ from topology.assess.database_outcomes import DataLoss
 from topology.assess.document import serialize_counts
 from topology.assess.evidence import DrillEvidence
 from topology.assess.grading import Grade, GradedOutcome
-from topology.assess.protection_changes import ProtectionChange, list_protection_changes
-from topology.assess.repeat_drills import list_drills_to_repeat
 from topology.assess.search import FailureKey
 from topology.assess.server_changes import ServerChange, list_server_changes, serialize_write_pause
 from topology.assess.subjects import APPLICATION, AssessedSubject
+from topology.derived.applications import list_applications
+from topology.derived.protection import Protection, ProtectionState
+from topology.derived.service_kind import get_kind_spec
+from topology.language.drill_requirements import SCENARIO_REQUIREMENTS
 from topology.model import Cloud, Tier
 from topology.review.context import ReviewContext
 
@@ -40,6 +42,10 @@ _COMPARABLE_KINDS = {
 NameAndTier = tuple[str, str]
 """The name of a service or application, and its tier."""
 OutcomesByPart = dict[FailureComponent, dict[NameAndTier, GradedOutcome]]
+VERIFIED_LEVEL = 5
+"""The lowest GB/T 20988 level at which a new application must match the DR protection of the others in its tier."""
+_HOST_TARGETS = {"primary-host", "host"}
+_IRRELEVANT_KEYS = {"title", "renamed_from", "openings", "image", "volume_gb", "drills", "rehearse_every"}
 
 
 class GradeChange(NamedTuple):
@@ -301,3 +307,79 @@ def _find_moved_subnets(before: TopologyRevision, after: TopologyRevision) -> It
             old, new = (side.addresses.subnet(zone, site, name) for side in (before, after))
             if old != new:
                 yield MovedSubnet(name, site, zone, str(old), str(new))
+
+
+class ProtectionChange(NamedTuple):
+    """A change in an application's disaster recovery protection between two topology revisions.
+
+    `before` is None for a new application. `grade` is `BROKEN` or `UNKNOWN` if the change fails the comparison, and
+    otherwise `KEPT`.
+    """
+
+    before: ProtectionState | None
+    after: Protection
+    grade: Grade
+
+    @property
+    def declares_data(self) -> bool:
+        """Whether the application's DR protection improves from `unprotected` or `claimed` (data loss unknown)."""
+        was_opaque = self.before in {ProtectionState.UNPROTECTED, ProtectionState.CLAIMED}
+        return was_opaque and self.before is not None and self.after.state.rank < self.before.rank
+
+    def document(self) -> dict[str, Any]:
+        before = None if self.before is None else str(self.before)
+        return self.after.document() | {"before": before, "worse": self.grade is not Grade.KEPT}
+
+
+def list_protection_changes(before: Assessment, after: Assessment) -> Iterator[ProtectionChange]:
+    """Yield the applications whose disaster recovery protection changes, and new applications without protection.
+
+    A probe is usually added after an application is running. A new application in a low tier therefore does not fail
+    the comparison for lacking a probe.
+    """
+    known = {one.application.name: one.state for one in before.protection}
+    worst_ranks: dict[str, int] = {}
+    for one in before.protection:
+        tier = one.application.spec.tier
+        worst_ranks[tier] = max(one.state.rank, worst_ranks.get(tier, 0))
+    for one in after.protection:
+        old, tier = known.get(one.application.name), one.application.spec.tier
+        if old is None and not one.is_pass:
+            is_worse = after.cloud.tiers[tier].gbt20988 >= VERIFIED_LEVEL and one.state.rank > worst_ranks.get(tier, 0)
+            yield ProtectionChange(None, one, Grade.UNKNOWN if is_worse else Grade.KEPT)
+        elif old is not None and old is not one.state:
+            worse = Grade.BROKEN if one.state is ProtectionState.UNPROTECTED else Grade.UNKNOWN
+            yield ProtectionChange(old, one, worse if one.state.rank > old.rank else Grade.KEPT)
+
+
+def list_drills_to_repeat(before: Cloud, after: Cloud, scenarios: Iterable[str]) -> Iterator[str]:
+    """Yield the scenarios whose results the change invalidates.
+
+    Every scenario depends on the sites and on the databases, their dependencies and their clients. Scenarios that fail
+    a site or a link also depend on the links. A department's application counts as a client if it has a probe.
+    """
+    services, lines = (
+        _fingerprint_services(before) != _fingerprint_services(after),
+        _fingerprint_links(before) != _fingerprint_links(after),
+    )
+    for scenario in dict.fromkeys(scenarios):
+        gone = SCENARIO_REQUIREMENTS[scenario].gone if scenario in SCENARIO_REQUIREMENTS else ()
+        if services or (lines and set(gone) - _HOST_TARGETS):
+            yield scenario
+
+
+def _fingerprint_services(cloud: Cloud) -> object:
+    used = {name: service for name, service in cloud.declared_services.items() if get_kind_spec(service.kind).drilled}
+    objectives = {name: tier.model_dump(exclude=_IRRELEVANT_KEYS) for name, tier in cloud.tiers.items()}
+    tiers = {service.tier: objectives[service.tier] for service in used.values() if service.tier}
+    sites = {name: (site.role, site.city, site.power) for name, site in cloud.sites.items()}
+    probed = {
+        one.name: (one.spec.model_dump(exclude=_IRRELEVANT_KEYS), objectives[one.spec.tier])
+        for one in list_applications(cloud)
+        if one.spec.probe
+    }
+    return {name: one.model_dump(exclude=_IRRELEVANT_KEYS) for name, one in used.items()}, tiers, sites, probed
+
+
+def _fingerprint_links(cloud: Cloud) -> object:
+    return sorted(cloud.links, key=repr)

@@ -26,8 +26,6 @@ def build_application_check(
     number: str,
     reason: Text,
     find: Callable[[Cloud, DeclaredApplication], Iterator[Problem]],
-    *,
-    needs_all: bool = False,
 ) -> TopologyCheck:
     """Return a validation check that calls `find` for each application.
 
@@ -39,4 +37,4 @@ def build_application_check(
             for path, message, fix in find(cloud, application):
                 yield Problem((*application.path, *path), message, fix)
 
-    return TopologyCheck(ValidationRule(number, reason), run, needs_all)
+    return TopologyCheck(ValidationRule(number, reason), run)

@@ -1,8 +1,9 @@
-"""Converts pydantic validation errors into findings, using a table keyed by pydantic's error type."""
+"""Converts pydantic validation errors into findings, and builds a partial cloud without the invalid entries."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import copy
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -18,7 +19,6 @@ from topology.language.alternatives import SECRET_ADVICE, suggest_alternative
 from topology.language.error_limit import find_error_flood
 from topology.language.introspection import object_at
 from topology.language.positions import Places
-from topology.language.salvage import salvage_cloud
 from topology.language.suggestions import find_closest, suggest_value
 from topology.language.text_rules import INVISIBLE_CHARACTER
 from topology.language.value_formats import FORMAT_HINTS
@@ -35,6 +35,7 @@ _KEY_SYNONYMS = {
 }  # fmt: skip
 """Key names from other tools, mapped to the equivalent topology key, for "did you mean" hints."""
 _SECRET_PLACES = frozenset({"command", "query", "headers", "form", "debconf", "webhook", "url", "evidence", "keys"})
+MAX_ROUNDS = 4
 
 
 @dataclass(frozen=True)
@@ -397,3 +398,45 @@ SCHEMA_ERROR_SPECS = (
     ),
 )
 SPEC_BY_ERROR_TYPE = {row.type: row for row in SCHEMA_ERROR_SPECS}
+
+
+def salvage_cloud(data: dict[str, Any], invalid: Iterable[Path]) -> Cloud | None:
+    """Return the cloud without its invalid entries, so that later checks can still run; None if that fails too."""
+    rest = copy.deepcopy(data)
+    for _ in range(MAX_ROUNDS):
+        _drop_entries(rest, invalid)
+        try:
+            return Cloud.model_validate(rest)
+        except ValidationError as error:
+            invalid = [e["loc"] for e in error.errors(include_url=False)]
+    return None
+
+
+def _drop_entries(data: dict[str, Any], invalid: Iterable[Path]) -> None:
+    """Remove from the topology data the entry, such as a site or an application, that contains each invalid path.
+
+    Entries are removed last first, so that list indexes stay valid.
+    """
+    entries = {_enclosing_entry(path) for path in invalid}
+    for entry in sorted(entries, key=lambda path: [str(part).rjust(12) for part in path], reverse=True):
+        _remove(data, entry)
+
+
+def _enclosing_entry(path: Path) -> Path:
+    if path and path[-1] == "[key]":
+        return path[:-1]
+    return path[:4] if path[:1] == ("departments",) and path[2:3] == ("applications",) else path[:2]
+
+
+def _remove(data: Any, path: Path) -> None:
+    if not path:
+        return
+    for part in path[:-1]:
+        try:
+            data = data[part]
+        except (KeyError, IndexError, TypeError):
+            return
+    if isinstance(data, dict):
+        data.pop(path[-1], None)
+    elif isinstance(data, list) and isinstance(path[-1], int) and path[-1] < len(data):
+        del data[path[-1]]

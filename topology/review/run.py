@@ -99,13 +99,11 @@ class ReviewResult:
     protection: tuple[Protection, ...] = ()
 
 
-def review_topology(
-    cloud: Cloud, folder: Path, places: Places, now: datetime | None = None, addresses: AddressPlan | None = None
-) -> ReviewResult:
+def review_topology(cloud: Cloud, folder: Path, places: Places, addresses: AddressPlan | None = None) -> ReviewResult:
     """Run all review rules on a validated cloud. Image and program paths are relative to `folder`."""
     expressions = [drill.schedule for drill in cloud.drills.values() if drill.schedule]
     expressions += (window.schedule for window in list_windows(cloud))
-    now = now or datetime.now(UTC)
+    now = datetime.now(UTC)
     times = evaluate_schedules(expressions, now, cloud.time_zone)
     texts, checksums = read_program_texts(cloud, folder), read_artifact_checksums(cloud, folder)
     context = ReviewContext(cloud, times, inspect_image_files(cloud, folder), places, texts, now, checksums, addresses)

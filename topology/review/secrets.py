@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from itertools import takewhile
+from pathlib import PurePosixPath
 from typing import Any
 
 from govcloud.text import Text
@@ -14,7 +15,7 @@ from topology.diagnostics.rules import Path, Problem
 from topology.diagnostics.secrets import has_secret, is_secret_name
 from topology.language.text_places import TextPlaces
 from topology.review.context import ReviewContext, warning_rule
-from topology.review.program_secrets import list_lines_with_secrets
+from topology.review.program_lines import ProgramLine, ProgramSetting, ProgramText
 
 _ACCEPTABLE_KEY = re.compile(r"[a-z0-9_.-]+")
 """Matches the keys that an `accepted` entry's path can contain. A finding under another key moves to its parent."""
@@ -30,6 +31,24 @@ _OTHER_FIX = Text(
     "remove the secret and change it, because Git keeps it; let the program that needs it read a protected file",
     "请删除该密钥并更换，因为它已留在 Git 历史中；需要它的程序应从受保护的文件读取",
 )
+_JINJA_LITERAL = re.compile(
+    r"""\{\{-? ?(?:[\w.]{1,80} ?(?:\| ?(?:default|d)\(|or ))?["']([^"']{1,200})["'][^}]{0,100}\}\}"""
+)
+_SHELL_DEFAULT = re.compile(r"\$\{[A-Za-z_][\w.]{0,80}:-?([^}?$]{1,200})\}")
+_SECRET_KEY = re.compile(
+    r"(?:(?<!no)pass(?:word|wd|phrase)|secret|salt|pepper"
+    r"|(?:api|app|access|secret|master|private|sign|signing|encrypt|encryption|aes|sm4|hmac|jwt)[_.-]?key)$"
+)
+_NOT_A_SECRET = re.compile(
+    r"\{[{%\w]|\$[{(]|<%|^(?:\$\w+$|%\(|%\w+%$|@\w+@$|!\w+$|[*&]\w+$|\.{0,2}/|<|\[|[*x]+$|\w+\(|(?:file|env|vault|classpath):)"
+    r"|^(?:true|false|none|null|required|optional|generated|prompt|enabled|disabled|password)$|[^!-~]",
+    re.IGNORECASE,
+)
+_PASSWORD_HASH = re.compile(r"\$(?:2[aby]|[156y]|apr1|argon2\w{1,2})\$[\w./$=,+]{20}|SCRAM-SHA-256\$\d")
+_SECRET_FILE = re.compile(r"secret|passw|token|(?<![a-z])key(?![a-z])")
+_PGPASS_ENTRY = re.compile(r"(?:[^:]{1,200}:){4}(?!.*\{\{).+")
+_SINGLE_VALUE = re.compile(r"[^\s=:{]{6,500}={0,2}")
+MIN_SECRET_LENGTH = 4
 
 
 def _list_texts(node: Any, path: Path = ()) -> Iterator[tuple[Path, str]]:
@@ -105,3 +124,38 @@ SECRET_REVIEWS = (
         _find_secrets_in_files,
     ),
 )
+
+
+def list_lines_with_secrets(text: ProgramText) -> Iterator[ProgramLine]:
+    """Yield the lines that appear to hold a password, token or key, in file order."""
+    found = {one.line for one in text.settings if _is_secret_setting(text, one)} | set(_list_secret_files(text))
+    for line in text.lines:
+        # A default value and a constant expression are as readable as any other text.
+        literal = _SHELL_DEFAULT.sub(r"\1", _JINJA_LITERAL.sub(r"\1", line.text))
+        versions = dict.fromkeys((line.text, literal))
+        is_secret = any(has_secret(one, is_prose=line.is_comment) for one in versions)
+        if is_secret or line in found or _PASSWORD_HASH.search(line.text):
+            yield line
+
+
+def _is_secret_setting(text: ProgramText, setting: ProgramSetting) -> bool:
+    if not (setting.is_assignment and _SECRET_KEY.search(setting.name)) or _NOT_A_SECRET.search(setting.value):
+        return False
+    line, value = setting.line, setting.value
+    if len(value) < MIN_SECRET_LENGTH:
+        return False
+    if text.is_source_code(line):
+        is_quoted = any(f"{quote}{value}" in line.text for quote in "\"'")
+        return is_quoted and setting.key.isupper() and not value.isupper()
+    # More words after the value make it a sentence, as in a translation.
+    return not re.search(rf"{re.escape(value)} [A-Za-z]+(?![\w=])", line.text)
+
+
+def _list_secret_files(text: ProgramText) -> Iterator[ProgramLine]:
+    """Yield the lines of password and key files, such as `.pgpass`, that are recognisable only by their file name."""
+    for path, lines in text.files.items():
+        name = PurePosixPath(path).name.lower()
+        if "pgpass" in name:
+            yield from (line for line in lines if _PGPASS_ENTRY.fullmatch(line.text))
+        elif len(lines) == 1 and _SECRET_FILE.search(name) and "pub" not in name and not text.is_source_code(lines[0]):
+            yield from (line for line in lines if _SINGLE_VALUE.fullmatch(_JINJA_LITERAL.sub(r"\1", line.text)))

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from health.preflight.capacity_queries import parse_cinder_pool
+from health.preflight.queries import parse_cinder_pool
 
 THICK = {"total_capacity_gb": 100, "free_capacity_gb": 90, "allocated_capacity_gb": 10}
 THIN = {**THICK, "thin_provisioning_support": True, "provisioned_capacity_gb": 300}

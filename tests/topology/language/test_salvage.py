@@ -7,7 +7,7 @@ import copy
 import yaml
 
 from tests.topology.town import TOWN
-from topology.language.salvage import salvage_cloud
+from topology.language.schema_errors import salvage_cloud
 
 
 def test_salvage_drops_only_the_invalid_entries() -> None:

@@ -18,7 +18,7 @@ from tests.inventories import application_clouds, clouds
 from tests.stacks import small
 from tests.topology.application_town import build_town
 from tests.topology.renamed_town import build_renamed_town, rename_department, rename_entry, write_topology
-from topology.assess.repeat_drills import list_drills_to_repeat
+from topology.assess.comparison import list_drills_to_repeat
 from topology.derived.applications import find_application
 from topology.load import load_cloud, read
 from topology.model import Cloud
