@@ -22,10 +22,10 @@ from commands.recover.execution import (
     require_confirmation,
     say_lines,
 )
-from commands.recover.takeover import LockTakeover
 from govcloud.console import Console
 from govcloud.errors import AnswerNo, GateRefused, WrongUsage
 from govcloud.text import Text
+from topology.planning.cluster_state import Tristate
 from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
@@ -50,6 +50,14 @@ TO_REJOIN = Text(
 )
 RUN_REPAIRS = Text("Run these repairs? (yes/no)", "执行这些修复？(yes/no)")
 RUN_ALL = Text("Run these repairs, and then the plan? (yes/no)", "执行这些修复，随后执行该方案？(yes/no)")
+CONFIRM_S = 5.0
+"""How long an outage must outlast its first diagnosis. A deployment or a switchover pauses writes for less."""
+MAX_REFUSALS = 8
+STOP_OTHER = Text("Stop that command and take over its lock? (yes/no)", "中止该命令并接管其锁？(yes/no)")
+RUN_WITHOUT_YES = Text(
+    "clients are served, so --yes does not stop that command; wait for it, or run `recover` without --yes",
+    "业务正常，因此 --yes 不会中止该命令；请等待其结束，或不带 --yes 执行 `recover`",
+)
 
 
 def recover(console: Console, path: Path, options: RecoverOptions) -> int:
@@ -90,7 +98,7 @@ class RecoverCommand:
         self._plans: list[PlannedRun] = []
         self._plan_code = 0
         self._shown: list[Text] = []
-        self._takeover = LockTakeover(console, inspector.deployed.home, options)
+        self._refusals = 0
         self.result = RecoverResult()
 
     def stop_drills(self) -> bool:
@@ -200,9 +208,31 @@ class RecoverCommand:
         except GateRefused as error:
             if error.code not in LOCK_ERROR_CODES:
                 raise
-            self._takeover.resolve(error, diagnosis)
+            self._take_over_lock(error, diagnosis)
         self.resume_unless_locked()
         return True
+
+    def _take_over_lock(self, refusal: GateRefused, diagnosis: CloudDiagnosis) -> None:
+        """Take the lock over if the operator agrees or, with --yes, if two diagnoses in a row show an outage.
+
+        Returns when the cloud should be diagnosed again. Raises `refusal` if the other command is to continue.
+        """
+        from stacks.rollout.recovery_lock import take_over_cloud_lock
+
+        self._refusals += 1
+        if self._refusals > MAX_REFUSALS:
+            raise refusal
+        self._console.note(refusal.what)
+        if not self._options.yes:
+            require_confirmation(self._console, STOP_OTHER)
+        elif all(client.served is Tristate.YES for client in diagnosis.state.clients):
+            refusal.fix = RUN_WITHOUT_YES
+            raise refusal
+        elif self._refusals == 1:
+            time.sleep(CONFIRM_S)
+            return
+        if not take_over_cloud_lock(self._deployed.home, self._console.note):
+            raise refusal
 
     def _run_next_action(self, diagnosis: CloudDiagnosis) -> bool:
         """Take the next recovery action: run repairs, run a recovery plan, or wait. Return False if none can help."""

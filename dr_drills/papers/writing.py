@@ -8,23 +8,36 @@ from datetime import UTC, datetime, tzinfo
 from pathlib import Path
 from typing import Any
 
+from jinja2 import Environment, PackageLoader, StrictUndefined
+
 from dr_drills.drills.remote_journals import load_journal_replicas
 from dr_drills.drills.scheduled_runs import read_scheduled_runs
 from dr_drills.evidence.journal.replication import ReplicationTargets
-from dr_drills.papers.page import LANGUAGES, render_paper_html
+from dr_drills.evidence.report.page import compute_style_hash
 from dr_drills.papers.paper import Paper
 from dr_drills.papers.plan_paper import build_plan_paper
 from dr_drills.papers.run_papers import build_run_papers
 from dr_drills.papers.runs import StoredRun, list_stored_runs, select_runs
 from dr_drills.papers.verification import OffSiteHeads
 from dr_drills.papers.year_plan import YearPlan, build_year_plan
+from govcloud.console import strip_control_characters
 from govcloud.files import write_atomically
+from govcloud.text import Text
 from govcloud.times import localize_times
 from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.store.sharing import try_pull_state
 from topology.language.time_zones import get_cloud_zone, to_local_time
 
 PAPER_MODE = 0o644
+LANGUAGES = ("zh", "en")
+CHINESE_NUMERALS = "一二三四五六七八九十"
+TEMPLATES = Environment(
+    loader=PackageLoader("dr_drills.papers"),
+    autoescape=True,
+    undefined=StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+)
 
 
 @dataclass(frozen=True)
@@ -108,3 +121,30 @@ def write_paper(paper: Paper, folder: Path, name: str, zone: tzinfo | None = UTC
     for lang, file in files.items():
         write_atomically(file, localize_times(render_paper_html(paper, lang), lambda: zone), PAPER_MODE)
     return {lang: str(file) for lang, file in files.items()}
+
+
+def render_paper_html(paper: Paper, lang: str) -> str:
+    """Return a printable drill document as HTML in `lang` ("zh" or "en")."""
+
+    def localize(text: Text | str) -> str:
+        chosen = text.say(lang) if isinstance(text, Text) else text
+        # A journal may hold lone surrogates, which cannot be written as UTF-8.
+        return strip_control_characters(chosen).encode(errors="replace").decode()
+
+    style = TEMPLATES.get_template("paper.css").render(
+        lang=lang, is_landscape=paper.is_landscape, footer=_escape_for_css(localize(paper.footer))
+    )
+    return TEMPLATES.get_template("paper.html").render(
+        paper=paper,
+        lang=lang,
+        style=style,
+        style_hash=compute_style_hash(style),
+        say=localize,
+        type_of=lambda value: type(value).__name__,
+        number_section=lambda number: f"{CHINESE_NUMERALS[number - 1]}、" if lang == "zh" else f"{number}. ",
+    )
+
+
+def _escape_for_css(text: str) -> str:
+    """Escape all characters except letters and digits, so that text cannot break out of a CSS string or <style>."""
+    return "".join(one if one.isalnum() else f"\\{ord(one):x} " for one in text)

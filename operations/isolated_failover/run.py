@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from threading import Event, Thread
 
 from dr_drills.drills.failover_tools import FailoverTools, build_failover_tools
 from dr_drills.drills.guards.policy import require_test_failover_permitted
@@ -29,6 +30,7 @@ from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import Journal
 from govcloud.errors import GateRefused, GovcloudError, Interrupted, OutcomeUnknown, convert_os_error
 from govcloud.interrupts import allow_interrupts, install_signal_handlers
+from govcloud.polling import poll
 from govcloud.text import Text
 from inventories.credentials import choose_time_zones
 from inventories.loading import stack_output_reader
@@ -40,19 +42,28 @@ from operations.isolated_failover.credentials import create_credentials
 from operations.isolated_failover.engines import get_database_engine
 from operations.isolated_failover.hosts import KEY_FILE
 from operations.isolated_failover.inspection import locate_access_folders, write_access_folders
-from operations.isolated_failover.lease import acquire_site_lease, hold_lease
 from operations.isolated_failover.network_spec import build_network_spec
 from operations.isolated_failover.objects import measure_objects
 from operations.isolated_failover.phases import PreparedTest, build_isolated_network
 from operations.isolated_failover.plan import IsolatedFailoverPlan
 from operations.isolated_failover.planner import plan_isolated_failover
 from operations.isolated_failover.record import IsolatedRunRecord, list_untested, upload_test_records
-from operations.isolated_failover.removal import LeftoverRemover, build_busy_error, connect_to_site
+from operations.isolated_failover.removal import LEASE_DURATION, LeftoverRemover, build_busy_error, connect_to_site
 from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
-from stacks.isolated_network.build import write_lease
+from stacks.isolated_network.api import SiteApi
+from stacks.isolated_network.build import create_network, write_lease
 from stacks.isolated_network.quota import require_quota
-from stacks.isolated_network.resources import NetworkLease, remove_isolated_resources
+from stacks.isolated_network.resources import (
+    NetworkLease,
+    find_lease,
+    list_isolated_resources,
+    remove_isolated_resources,
+)
+from stacks.isolated_network.spec import IsolatedNetworkSpec
+
+RENEW_INTERVAL_S = 30.0
+RIVAL_WAIT_S, POLL_INTERVAL_S = 30.0, 1.0
 
 
 @dataclass(frozen=True)
@@ -250,3 +261,49 @@ def _run_phases(test: PreparedTest, record: IsolatedRunRecord, aborter: RunAbort
             record.save(EventKind.STEP_INTENT, "keep")
             write_lease(test.api, spec, network_id, NetworkLease("kept", spec.deadline, spec.operator))
             record.result.resources = "kept"
+
+
+def _build_running_lease(spec: IsolatedNetworkSpec) -> NetworkLease:
+    return NetworkLease("running", min(datetime.now(UTC) + LEASE_DURATION, spec.deadline), spec.operator)
+
+
+def acquire_site_lease(api: SiteApi, spec: IsolatedNetworkSpec) -> str:
+    """Create the test network and return its id. Raises GateRefused if another test failover is using the site.
+
+    Each controller checks for other tests only after creating its own network, so two concurrent tests cannot miss each
+    other. If they collide, the test whose run id sorts later gives up, and the other waits until it is gone.
+    """
+    network_id = create_network(api, spec, _build_running_lease(spec))
+    for _ in poll(RIVAL_WAIT_S, POLL_INTERVAL_S):
+        networks = list_isolated_resources(api, spec.cloud, ["network"])
+        leases = {one.run: find_lease(networks, one.run) for one in networks if one.run != spec.run}
+        rivals = {run: lease for run, lease in leases.items() if lease and lease.until > datetime.now(UTC)}
+        if not rivals:
+            return network_id
+        if min(rivals) < spec.run:
+            break
+    raise build_busy_error(min(rivals), rivals[min(rivals)])
+
+
+@contextmanager
+def hold_lease(
+    api: SiteApi, spec: IsolatedNetworkSpec, network_id: str, on_deadline: Callable[[], None]
+) -> Iterator[None]:
+    """Renew the test failover's lease while the block runs. At the deadline, call `on_deadline` in another thread."""
+    ended = Event()
+
+    def renew() -> None:
+        while not ended.wait(min(RENEW_INTERVAL_S, (spec.deadline - datetime.now(UTC)).total_seconds())):
+            if datetime.now(UTC) >= spec.deadline:
+                on_deadline()
+                return
+            with suppress(GovcloudError):  # the lease outlasts several failed renewals
+                write_lease(api, spec, network_id, _build_running_lease(spec))
+
+    thread = Thread(target=renew, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()  # a late renewal must not replace the lease of a kept test

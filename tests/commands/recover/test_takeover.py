@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from commands.recover import run as recover
-from commands.recover import takeover
 from dr_drills.recovery import handover, resume
 from govcloud import locks
 from govcloud.errors import GateRefused
@@ -39,7 +38,7 @@ with hold_cloud_lock(pathlib.Path(sys.argv[1]), sys.argv[2]):
 @pytest.fixture
 def city(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeInspector:
     """A cloud with a stopped service."""
-    monkeypatch.setattr(takeover, "CONFIRM_S", 0)
+    monkeypatch.setattr(recover, "CONFIRM_S", 0)
     monkeypatch.setattr(locks, "STOP_GRACE_S", 2)
     model = ModelCloud.from_truth(STATES["well"][0]).fail(Failure(get_host("dns", "b"), "pdns.service"))
     return FakeInspector(model, tmp_path, monkeypatch)
@@ -82,11 +81,10 @@ def test_yes_spares_a_recovery_and_a_deployment_without_outage(
 def test_operator_can_stop_a_deployment_without_outage(city: FakeInspector, monkeypatch: pytest.MonkeyPatch) -> None:
     """That takes a question of its own."""
     questions = []
-    for module in (recover, takeover):
-        monkeypatch.setattr(module, "require_confirmation", lambda _, question: questions.append(question))
+    monkeypatch.setattr(recover, "require_confirmation", lambda _, question: questions.append(question))
     with run_other(city, "govcloud deploy") as other:
         assert (city.recover()[0], other.wait(5)) == (0, -15)
-    assert questions == [recover.RUN_REPAIRS, takeover.STOP_OTHER]
+    assert questions == [recover.RUN_REPAIRS, recover.STOP_OTHER]
 
 
 def test_resumed_move_to_the_dr_site_is_not_undone(city: FakeInspector, monkeypatch: pytest.MonkeyPatch) -> None:

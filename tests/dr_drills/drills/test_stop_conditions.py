@@ -11,15 +11,16 @@ from typing import Any, cast
 import pytest
 
 from dr_drills.drills.drill import MaskedPowerControl
-from dr_drills.drills.real_failures import (
+from dr_drills.drills.resolution import PlannedFault
+from dr_drills.drills.stop_conditions import (
+    MAX_CLIENT_SILENCE_S,
     MAX_REWIND_S,
     MIN_FAILED_S,
+    ClientOutageLimit,
     DatabaseProbe,
     RealFailureDetector,
     build_liveness_probes,
 )
-from dr_drills.drills.resolution import PlannedFault
-from dr_drills.drills.stop_conditions import MAX_CLIENT_SILENCE_S, ClientOutageLimit
 from dr_drills.drills.watchdog import StopCondition
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text

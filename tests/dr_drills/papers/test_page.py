@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.papers.page import LANGUAGES, render_paper_html
 from dr_drills.papers.paper import FieldTable, GridTable, NumberedList, Paper, PaperSection, StyledText, TickBoxes
+from dr_drills.papers.writing import LANGUAGES, render_paper_html
 from govcloud.text import Text
 from tests.dr_drills.evidence.report.test_page import drawn_by_a_browser
 from tests.dr_drills.papers.town import RUN, Town

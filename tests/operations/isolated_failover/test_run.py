@@ -28,11 +28,11 @@ from govcloud.errors import GateRefused, SiteUnreachable
 from govcloud.home import StateDirectory
 from govcloud.interrupts import SIGNALS
 from govcloud.text import Text
-from operations.isolated_failover import lease, record
-from operations.isolated_failover.lease import acquire_site_lease, hold_lease
+from operations.isolated_failover import record
+from operations.isolated_failover import run as failover_run
 from operations.isolated_failover.record import IsolatedRunRecord
 from operations.isolated_failover.removal import LeftoverRemover
-from operations.isolated_failover.run import RunAborter, run_and_remove
+from operations.isolated_failover.run import RunAborter, acquire_site_lease, hold_lease, run_and_remove
 from stacks.isolated_network import resources
 from stacks.isolated_network.resources import remove_isolated_resources
 from tests.stacks.isolated_network.fake_site import CLOUD, FakeSite, build_spec, build_test, refuse
@@ -43,7 +43,7 @@ SPEC = build_spec()
 @pytest.fixture(autouse=True)
 def _isolate_process(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     monkeypatch.setattr(resources, "POLL_INTERVAL_S", 0)
-    monkeypatch.setattr(lease, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(failover_run, "POLL_INTERVAL_S", 0.01)
     handlers = {number: signal.getsignal(number) for number in SIGNALS}
     yield
     for number, handler in handlers.items():
@@ -199,7 +199,7 @@ def test_two_teams_that_start_at_once_leave_one_test() -> None:
 
 def test_earlier_name_does_not_displace_a_running_test(monkeypatch: pytest.MonkeyPatch) -> None:
     """The order of the names decides only who gives up first."""
-    monkeypatch.setattr(lease, "RIVAL_WAIT_S", 0.05)
+    monkeypatch.setattr(failover_run, "RIVAL_WAIT_S", 0.05)
     site = FakeSite()
     acquire_site_lease(site, build_spec("run-b"))
     with pytest.raises(GateRefused):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.drills.scenarios.load import load_scenario
+from dr_drills.drills.scenarios.catalogue import load_scenario
 from govcloud.errors import InputInvalid
 
 GOOD = """scenario: mine
