@@ -300,8 +300,9 @@ def restore(
     from commands import restore as c
     from dr_drills.evidence.approvals.operator_identity import require_named_operator
     from operations.restore.request import RestoreRequest
-    from operations.restore.service import open_application, open_service
+    from operations.restore.service import select_application, select_service
     from operations.restore.target_time import parse_target_time
+    from playbooks.controller.deployed_cloud import open_cloud
 
     console.limit_width()
     restore_flags = {"--at": at, "--database": database, "--table": table, "--keep": keep, "--put-back": put_back}
@@ -311,8 +312,9 @@ def restore(
     if put_back:  # only the comparison, which can take hours, would show whether an approval is needed
         require_named_operator()
     target_time = parse_target_time(at, datetime.now(UTC)) if at else None
-    open_target = open_application if application else open_service
-    with open_target(path, application or service, repository, console.note) as database_service:
+    select = select_application if application else select_service
+    with open_cloud(path, console.note) as deployed:
+        database_service = select(deployed, application or service, repository)
         if rebuild:
             return c.rebuild_cluster(console, database_service, target_time, approval, yes=yes)
         if target_time:

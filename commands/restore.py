@@ -106,7 +106,7 @@ def list_backups(console: Console, service: RestoreService) -> int:
             rows.append((host, "?", "?", "?"))
             console.note(backups.reason)
     files = tuple(
-        (account.label, _format_restore_point(one["earliest"]), f"{one['bytes'] >> 20:,}", f"{one['limit'] >> 20:,}")
+        (account.label, _format_restore_point(one.earliest), f"{one.bytes >> 20:,}", f"{one.limit >> 20:,}")
         if one
         else (account.label, "?", "?", "?")
         for account, one in histories.items()
@@ -117,7 +117,10 @@ def list_backups(console: Console, service: RestoreService) -> int:
         if table.rows:
             console.print_table(table)
     console.note(Text("to compare with an earlier time, add --at '10m ago'", "与较早时刻比对：加上 --at '10m ago'"))
-    described = [{"application": one.application, "need": one.need, "history": own} for one, own in histories.items()]
+    described = [
+        {"application": one.application, "need": one.need, "history": own and asdict(own)}
+        for one, own in histories.items()
+    ]
     console.print_document(
         {"ok": not code, "exit_code": code, "service": service.name, "repositories": listed, "files": described}
     )
@@ -161,7 +164,7 @@ def restore_to_time(
     elif not report.changes and not report.errors:
         console.say(Text("nothing was changed", "未做任何修改"))
     if report.logins:
-        _show_logins(console, service.path, report.logins)
+        _show_logins(console, service.deployed.path, report.logins)
     return finish_report(console, report)
 
 
@@ -196,7 +199,7 @@ def rebuild_cluster(
         last = format_time(copy.at)
         console.say(Text(f"last restored transaction: {last}", f"恢复出的最后一个事务的时间为 {last}"))
     if not report.exit_code:
-        finish = f"govcloud deploy {service.path}"
+        finish = f"govcloud deploy {service.deployed.path}"
         console.say(
             Text(f"to configure new hosts and verify the services: {finish}", f"配置新主机并验证服务：{finish}")
         )

@@ -16,7 +16,7 @@ from inventories.ansible import SshTarget
 from inventories.connections import HostRoute, set_routes
 from inventories.derive import Inventory, derive_inventory
 from inventories.endpoints import list_instances
-from inventories.hosts import HostRegistry, ProgramFolder, build_host_registry
+from inventories.hosts import HostRegistry, ProgramFolder
 from inventories.jumps import JumpChain, require_valid_jump_settings, write_jump_config
 from inventories.outputs import DeployedResources, ReadStackOutputs, read_deployed_resources
 from inventories.process_dirs import own_process_dir, process_dir_of
@@ -29,10 +29,8 @@ from stacks.engine.values import reveal_secrets
 from stacks.rollout.engines import PULUMI
 from stacks.rollout.stack_index import known_stacks
 from stacks.store.sharing import try_pull_state
-from topology.addressing.ledger import load_address_plan
 from topology.derived.applications import list_applications
 from topology.derived.program_files import read_program_files
-from topology.load import load_cloud
 from topology.model import Cloud
 
 KNOWN_HOSTS = "known_hosts"
@@ -62,29 +60,6 @@ class LoadedInventory:
         return self.registry.cloud
 
 
-def open_inventory(
-    source: Path,
-    environ: Mapping[str, str],
-    note: Callable[[Text], None],
-    find_bundle: FindBundle = no_bundle,
-    *,
-    owner: int | None = None,
-) -> LoadedInventory:
-    """Load the topology and stack outputs, and write the departments' private keys to a tmpfs directory.
-
-    The keys are removed when this process exits, or are left for the process `owner` if one is given.
-
-    Raises:
-        TopologyInvalid: the topology has errors.
-        InputInvalid: a dependency is ambiguous, the passphrase does not decrypt the state, or the SSH config is broken.
-        GateRefused: the passphrase is missing, or no tmpfs directory is available.
-    """
-    cloud = load_cloud(source)
-    return open_inventory_for_hosts(
-        build_host_registry(cloud, load_address_plan(cloud, source)), source, environ, note, find_bundle, owner=owner
-    )
-
-
 def open_inventory_for_hosts(
     hosts: HostRegistry,
     source: Path,
@@ -94,7 +69,14 @@ def open_inventory_for_hosts(
     *,
     owner: int | None = None,
 ) -> LoadedInventory:
-    """Load the inventory and SSH keys as `open_inventory` does, but from an already loaded topology (`hosts`)."""
+    """Load the stack outputs of these hosts, and write the departments' private keys to a tmpfs directory.
+
+    The keys are removed when this process exits, or are left for the process `owner` if one is given.
+
+    Raises:
+        InputInvalid: a dependency is ambiguous, the passphrase does not decrypt the state, or the SSH config is broken.
+        GateRefused: the passphrase is missing, or no tmpfs directory is available.
+    """
     require_valid_ssh_config()  # otherwise every host would look unreachable
     topology_dir = source if source.is_dir() else source.parent
     state_dir = get_state_directory(hosts.cloud.name, environ)

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from typing import Any, Protocol
 
 from govcloud.errors import GateRefused, GovcloudError, Interrupted
 from govcloud.text import Text
 from health.preflight.preflight import require_deployable
 from health.probes.exporter import read_host
-from health.probes.host_commands import create_host_runner
+from health.probes.host_commands import run_probe_command
 from health.smoke_tests.verify import VerifyReport, verify_services
 from health.status.upkeep import build_host_maintenance_view
 from operations.deployment_plan import (
@@ -282,7 +283,7 @@ def run_smoke_tests(cloud: DeployedCloud) -> VerifyReport | None:
     credentials = build_probe_credentials(cloud)
     if credentials is None or not (services := configured_services(cloud.inventory)):
         return None
-    variables, runner = cloud.inventory.inventory.variables, create_host_runner(cloud.inventory)
+    variables, runner = cloud.inventory.inventory.variables, partial(run_probe_command, cloud.hosts)
     return verify_services(variables, credentials, only=services, run_on_host=runner)
 
 

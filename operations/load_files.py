@@ -2,65 +2,60 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 import tarfile
-from collections.abc import Callable, Mapping
-from functools import partial
+from collections.abc import Iterator
 from pathlib import Path
-from typing import IO, Any
+from typing import IO
 
 from govcloud.errors import InputInvalid, OutsideFailed
-from govcloud.text import Text, make_printable
+from govcloud.text import Text
 from operations.restore.files import list_application_data
-from operations.restore.host_program import call_host_program
-from operations.restore.progress import describe_progress
+from operations.restore.progress import ProgressPrinter
 from operations.restore.service import RestoreService, build_choice_error
+from playbooks.controller.calls import CallFailed, OtherRevision
+from playbooks.host.applications.data_calls import NOT_STORED, LoadFiles
+from playbooks.host.applications.file_import import ImportResult
 from playbooks.host.folder_protocol import MAX_FILE_BYTES
 from topology.derived.applications import find_application
 
-PROCESSED = Text("files processed:", "已处理文件：")
+PHASES = {"files": Text("files processed:", "已处理文件：")}
+CHUNK_BYTES = 1 << 18
 
 
-def load_files(service: RestoreService, need: str, source: Path) -> dict[str, Any]:
+def load_files(service: RestoreService, need: str, source: Path) -> ImportResult:
     """Return how many files were loaded, were there already, conflict or are unsupported. Raises GovcloudError."""
     hosts = _list_hosts(service, need)
     if not source.is_dir():
         what, fix = Text("this is not a directory", "这不是目录"), Text("name a directory", "请指定一个目录")
         raise InputInvalid(what, code="files-source-unreadable", where=str(source), fix=fix)
     for host in hosts:
-        command = service.build_ssh_command(host, "/usr/local/sbin/govcloud-application", "load", need)
-        answer = send_directory(command, source, host, service.note)
-        if "result" in answer:
-            return dict(answer["result"])
-        detail = make_printable(answer["detail"])
+        try:
+            show = ProgressPrinter(service.note, host, PHASES)
+            return service.hosts.perform(host, LoadFiles(need), show, read_archive(source))
+        except OtherRevision:
+            raise
+        except OutsideFailed as failed:
+            detail, is_final = failed.what.en, isinstance(failed, CallFailed) and failed.cause == NOT_STORED
         error = OutsideFailed(
             Text(f"the files were not all loaded: {detail}", f"文件未全部载入：{detail}"),
             code="files-load-failed",
             where=host,
             fix=Text("fix the cause and repeat; loaded files are skipped", "请排除原因后重试；已载入的文件将跳过"),
         )
-        if answer["error"] != "unavailable" or host == hosts[-1]:
+        if is_final or host == hosts[-1]:
             break
         service.note(Text(error.say("en"), error.say("zh")))
     raise error
 
 
-def send_directory(command: list[str], source: Path, host: str, note: Callable[[Text], None]) -> dict[str, Any]:
-    """Stream a directory to a command as a tar archive, and return its answer. Raises InputInvalid."""
-
-    def describe(counts: Mapping[str, int], seconds: float) -> Text:
-        files = sum(counts[outcome] for outcome in ("loaded", "same", "conflicts", "unsupported"))
-        return describe_progress(host, PROCESSED, f"{files:,} ({counts['bytes'] >> 20:,} MiB)", seconds)
-
-    return call_host_program(command, describe, note, partial(_send_archive, source))
-
-
-def _send_archive(source: Path, stream: IO[bytes]) -> None:
+def read_archive(source: Path) -> Iterator[bytes]:
+    """Yield a directory as a tar archive. Raises InputInvalid."""
     try:
-        _write_archive(source, stream)
-    except BrokenPipeError:  # the host's program has ended, which is no fault of the source
-        raise
+        yield from _read_entries(source)
+        yield bytes(2 * tarfile.BLOCKSIZE)
     except OSError as error:
         reason = error.strerror or str(error)
         raise InputInvalid(
@@ -76,7 +71,7 @@ def _list_hosts(service: RestoreService, need: str) -> list[str]:
         name: (hosts, [account.need for account in data.accounts])
         for name, data in list_application_data(service.cloud).items()
         if (application := find_application(service.cloud, name)) and application.is_managed and data.accounts
-        if (hosts := [host.name for host in service.inventory.registry.of_service(application.name)])
+        if (hosts := [host.name for host in service.deployed.registry.of_service(application.name)])
     }
     if service.name not in loadable:
         raise build_choice_error("APP", list(loadable))
@@ -86,25 +81,31 @@ def _list_hosts(service: RestoreService, need: str) -> list[str]:
     return hosts
 
 
-def _write_archive(source: Path, stream: IO[bytes]) -> None:
-    """Write every entry with its date. Hard links become separate files, and symbolic links are not followed."""
+def _read_entries(source: Path) -> Iterator[bytes]:
+    """Yield every entry with its date. Hard links become separate files, and symbolic links are not followed."""
 
     def fail(error: OSError) -> None:
         raise error
 
     kinds = {stat.S_IFREG: tarfile.REGTYPE, stat.S_IFDIR: tarfile.DIRTYPE, stat.S_IFLNK: tarfile.SYMTYPE}
-    with tarfile.open(fileobj=stream, mode="w|") as archive:
-        for parent, directories, files in os.walk(source, onerror=fail):
-            for path in (Path(parent, name) for name in (*directories, *files)):
-                entry, status = tarfile.TarInfo(str(path.relative_to(source))), path.lstat()
-                entry.type, entry.mtime = kinds.get(stat.S_IFMT(status.st_mode), tarfile.FIFOTYPE), status.st_mtime
-                if status.st_size > MAX_FILE_BYTES:
-                    entry.type = tarfile.FIFOTYPE  # the host reports it as unsupported, and needs no content for that
-                if entry.isfile():
-                    entry.size = status.st_size
-                    with path.open("rb") as content:
-                        archive.addfile(entry, content)
-                else:
-                    entry.linkname = str(path.readlink()) if entry.issym() else ""
-                    archive.addfile(entry)
-                archive.members.clear()  # type: ignore[attr-defined]  # it would keep every member in memory
+    for parent, directories, files in os.walk(source, onerror=fail):
+        for path in (Path(parent, name) for name in (*directories, *files)):
+            entry, status = tarfile.TarInfo(str(path.relative_to(source))), path.lstat()
+            entry.type, entry.mtime = kinds.get(stat.S_IFMT(status.st_mode), tarfile.FIFOTYPE), status.st_mtime
+            if status.st_size > MAX_FILE_BYTES:
+                entry.type = tarfile.FIFOTYPE  # the host reports it as unsupported, and needs no content for that
+            entry.size = status.st_size if entry.isfile() else 0
+            entry.linkname = str(path.readlink()) if entry.issym() else ""
+            yield entry.tobuf()
+            if entry.isfile():
+                with path.open("rb") as content:
+                    yield from read_tar_content(content, entry.size)
+
+
+def read_tar_content(content: IO[bytes], size: int) -> Iterator[bytes]:
+    """Yield the blocks that follow an entry's header. tarfile can only write them to a file."""
+    for start in range(0, size, CHUNK_BYTES):
+        if len(chunk := content.read(wanted := min(CHUNK_BYTES, size - start))) < wanted:
+            raise OSError(errno.EIO, "it became shorter while it was read", content.name)
+        yield chunk
+    yield bytes(-size % tarfile.BLOCKSIZE)

@@ -19,7 +19,7 @@ from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.parallel import call_parallel
 from govcloud.text import Text, abbreviate_names
-from health.probes.host_commands import create_host_runner
+from health.probes.host_commands import run_probe_command
 from inventories.ansible import UNSAFE
 from inventories.applications import APPLICATIONS_VARIABLE
 from inventories.credentials import CloudSecrets, list_secret_strings
@@ -32,6 +32,7 @@ from operations.maintenance.rollout import raise_if_stopped
 from playbooks.controller.application_data import plan_data_changes
 from playbooks.controller.configure import build_secret_variables, require_bundle
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts, HostConfigRecord, HostConfigStatus
+from playbooks.controller.connections import connect_hosts
 from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.leftovers import clear_leftovers
 from playbooks.controller.login import HostAccessBackends, check_logins
@@ -213,7 +214,7 @@ def _require_no_running_plan(cloud: DeployedCloud) -> None:
 
 def _require_no_fences(loaded: LoadedInventory, configured: Sequence[str]) -> None:
     """The roles would start the services that a recovery has stopped. Every surviving database host has the fences."""
-    run_on_host, databases = create_host_runner(loaded), list_databases(loaded.cloud)
+    run_on_host, databases = partial(run_probe_command, connect_hosts(loaded)), list_databases(loaded.cloud)
     hosts = (host for host in configured if loaded.registry.by_name[host].service in databases)
     calls = {host: partial(run_on_host, host, LIST_FENCES, "", FENCE_TIMEOUT_S) for host in hosts}
     answers = {host: text for host, text in call_parallel(calls, FENCE_TIMEOUT_S).items() if isinstance(text, str)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from govcloud.console import Console
 from govcloud.errors import AnswerNo
@@ -13,6 +13,7 @@ from govcloud.text import Text, make_printable
 
 if TYPE_CHECKING:
     from operations.restore.report import RestoreReport
+    from playbooks.host.applications.file_import import ImportResult
 
 PROBLEMS = {
     "conflicts": Text("another file of this name exists, and was kept", "已存在同名的其他文件，予以保留"),
@@ -38,7 +39,8 @@ def load_data(
     from operations.load_files import load_files
     from operations.restore.dumps import find_dump_target, load_dump, mark_load
     from operations.restore.engines import DUMP_LOADERS
-    from operations.restore.service import open_application
+    from operations.restore.service import select_application
+    from playbooks.controller.deployed_cloud import open_cloud
 
     found: dict[str, list[str]] = {}
 
@@ -49,7 +51,8 @@ def load_data(
         if report.changes:
             require_confirmation(console, Text("Load the dump? (yes/no)", "载入该转储文件？（yes/no）"), yes=yes)
 
-    with open_application(path, name, "", console.note) as application:
+    with open_cloud(path, console.note) as deployed:
+        application = select_application(deployed, name)
         if (database := find_dump_target(application, need, source)) is None:
             with mark_load(application, need, source):
                 result = load_files(application, need, source)
@@ -60,12 +63,12 @@ def load_data(
     return finish_report(console, report, findings=found)
 
 
-def _show_loaded_files(console: Console, result: Mapping[str, Any], source: Path) -> int:
-    code = AnswerNo.exit_code if result["examples"] else 0
-    console.print_document({"ok": not code, "exit_code": code, **result})
-    for file, problem in result["examples"].items():
+def _show_loaded_files(console: Console, result: ImportResult, source: Path) -> int:
+    code = AnswerNo.exit_code if result.examples else 0
+    console.print_document({"ok": not code, "exit_code": code, **vars(result)})
+    for file, problem in result.examples.items():
         console.say(Text(*(f"{make_printable(file)}: {text}" for text in PROBLEMS[problem])))
-    loaded, same, left = result["loaded"], result["same"], result["conflicts"] + result["unsupported"]
+    loaded, same, left = result.loaded, result.same, result.conflicts + result.unsupported
     console.say(
         Text(
             f"{loaded:,} file(s) loaded, {same:,} already there, {left:,} left out. {source} is unchanged.",

@@ -16,16 +16,16 @@ COLUMNS = (Text("table", "表"), Text("rows, equal on both sides", "行数（两
 def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, cancel: bool, yes: bool) -> None:
     from operations.maintenance import migrate as steps
     from operations.maintenance.online_migration import choose_actions, find_migration_flow, migrate_online
+    from playbooks.controller.deployed_cloud import open_cloud
     from stacks.rollout.terminal import confirm_action
-    from topology.load import load_cloud
 
     if cut_over and cancel:
         raise WrongUsage(
             Text("--cut-over cannot be combined with --cancel", "--cut-over 与 --cancel 不能同时使用"),
             code="options-conflict",
         )
-    cloud = load_cloud(path)
-    source, database, need_path = steps.find_source_database(cloud, app)
+    deployed = open_cloud(path, console.note)
+    source, database, need_path = steps.find_source_database(deployed.cloud, app)
     document = {"ok": True, "exit_code": 0, "from": source, "to": to, "cut_over": cut_over}
 
     def confirm_downtime() -> None:
@@ -33,11 +33,12 @@ def migrate(console: Console, path: Path, app: str, to: str, *, cut_over: bool, 
             downtime_warning = Text(f"{app} will be down until the next deployment", f"{app} 将停止服务，直至下次部署")
             confirm_action(create_terminal(console), downtime_warning, yes=yes)
 
-    if flow := find_migration_flow(cloud, database, {source, to}):
+    if flow := find_migration_flow(deployed.cloud, database, {source, to}):
         confirm_downtime()
-        copied = migrate_online(path, flow, choose_actions(flow, to, cut_over=cut_over, cancel=cancel), console.note)
+        with deployed:
+            copied = migrate_online(deployed, flow, choose_actions(flow, to, cut_over=cut_over, cancel=cancel))
     else:
-        with steps.open_databases(path, app, to, console.note) as (old, new):
+        with deployed, steps.open_databases(deployed, app, to) as (old, new):
             confirm_downtime()
             if cancel:
                 steps.cancel_migration(old, new)

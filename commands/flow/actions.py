@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,7 +12,6 @@ from govcloud.console import Console
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.text import Text
 from topology.derived.data_flows import list_data_flows
-from topology.load import load_cloud
 
 if TYPE_CHECKING:
     from operations.restore.report import RestoreReport
@@ -21,17 +19,18 @@ if TYPE_CHECKING:
 
 def compare_flows(console: Console, path: Path, name: str) -> int:
     """Compare the source's and target's rows of one data flow, or of all in `data_flows`. Return 1 if any differ."""
-    from operations.data_flows.actions import open_flow_hosts, perform_action
+    from operations.data_flows.actions import perform_action
+    from operations.restore.service import RestoreService
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    cloud = load_cloud(path)
-    if name or not cloud.data_flows:
-        require_choice("FLOW", name, [flow.name for flow in list_data_flows(cloud)])
     results: dict[str, Any] = {}
     failures = []
-    with open_flow_hosts(path, name, console.note) as service:
-        for flow in [name] if name else cloud.data_flows:
+    with open_cloud(path, console.note) as deployed:
+        if name or not deployed.cloud.data_flows:
+            require_choice("FLOW", name, [flow.name for flow in list_data_flows(deployed.cloud)])
+        for flow in [name] if name else deployed.cloud.data_flows:
             try:
-                rows = perform_action(service, flow, "compare")["rows"]
+                rows = perform_action(RestoreService(deployed, flow), flow, "compare")["rows"]
                 results[flow] = {"rows": rows}
                 console.say(Text(f"{flow}: {rows:,} rows, equal at both ends", f"{flow}：{rows:,} 行，两端一致"))
             except GovcloudError as error:
@@ -44,19 +43,21 @@ def compare_flows(console: Console, path: Path, name: str) -> int:
 
 
 def resynchronise_flow(console: Console, path: Path, name: str, approval: Path | None) -> int:
-    from operations.data_flows.actions import open_flow_hosts, overwrite_target
+    from operations.data_flows.actions import overwrite_target
+    from operations.restore.service import RestoreService
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    require_choice("FLOW", name, [flow.name for flow in list_data_flows(load_cloud(path))])
-    with open_flow_hosts(path, name, console.note) as service:
-        return print_changes(console, overwrite_target(service, approval))
+    with open_cloud(path, console.note) as deployed:
+        require_choice("FLOW", name, [flow.name for flow in list_data_flows(deployed.cloud)])
+        return print_changes(console, overwrite_target(RestoreService(deployed, name), approval))
 
 
 def store_password(console: Console, path: Path, system: str, file: Path) -> None:
     from inventories.application_access import store_secret
-    from inventories.loading import open_inventory
     from inventories.settings.data_flows import build_external_secret_name
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    loaded = open_inventory(path, os.environ, console.note)
+    loaded = open_cloud(path, console.note).inventory
     require_choice("SYSTEM", system, [name for name, one in loaded.cloud.external_systems.items() if one.postgresql])
     password = read_secret_option(console, file, rotate=False)
     if not (password and password.isprintable()):

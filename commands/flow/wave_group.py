@@ -58,10 +58,10 @@ def roll_back(console: Console, path: o.Topology, wave: WaveName) -> int:
 
 def _run_action(console: Console, path: Path, wave: str, action: str, approval: Path | None = None) -> int:
     from commands.flow.actions import print_changes, require_choice
-    from operations.data_flows.actions import open_flow_hosts
     from operations.data_flows.waves import run_wave
-    from topology.load import load_cloud
+    from operations.restore.service import RestoreService
+    from playbooks.controller.deployed_cloud import open_cloud
 
-    require_choice("WAVE", wave, load_cloud(path).waves)
-    with open_flow_hosts(path, wave, console.note) as service:
-        return print_changes(console, run_wave(service, action, approval))
+    with open_cloud(path, console.note) as deployed:
+        require_choice("WAVE", wave, deployed.cloud.waves)
+        return print_changes(console, run_wave(RestoreService(deployed, wave), action, approval))

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import json
-import os
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from hashlib import sha256
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -14,13 +12,10 @@ from dr_drills.failover.hosts.flow_actions import run_flow_action
 from govcloud.errors import AnswerNo, OutsideFailed
 from govcloud.text import Text
 from health.probes.data_flows import explain_problem
-from inventories.loading import open_inventory, use_inventory_routes
 from operations.restore.approval import require_second_person
 from operations.restore.plan_file import record_plan
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
-from operations.restore.service import NoteCallback, RestoreService
-from playbooks.controller.connections import connect_hosts
-from topology.load import read
+from operations.restore.service import RestoreService
 
 
 class AlreadyCutOver(OutsideFailed):
@@ -29,25 +24,12 @@ class AlreadyCutOver(OutsideFailed):
     code = "flow-action-failed"
 
 
-@contextmanager
-def open_flow_hosts(path: Path, name: str, note: NoteCallback) -> Iterator[RestoreService]:
-    """Yield the context for actions on the data flow or migration wave `name`, with SSH access to the cloud's hosts.
-
-    `path` is the topology. The context is a RestoreService because these actions are journaled in the same way as
-    restores, under `name`.
-    """
-    inventory = open_inventory(path, os.environ, note)
-    use_inventory_routes(inventory)
-    with closing(connect_hosts(inventory)) as ssh:
-        yield RestoreService(name, path, inventory.cloud, read(path).digest, inventory.home, inventory, ssh, {}, note)
-
-
-def perform_action(service: RestoreService, flow: str, action: str, *options: str) -> dict[str, Any]:
+def perform_action(service: RestoreService, flow: str, action: str, window_s: float = inf) -> dict[str, Any]:
     """Run an action such as `compare` on the primary that runs a data flow, and return its result.
 
     Raises AnswerNo if the source's and the target's rows differ, and OutsideFailed for any other problem.
     """
-    result = run_flow_action(service.fleet, service.hosts, flow, action, *options)
+    result = run_flow_action(service.deployed.fleet, service.hosts, flow, action, window_s)
     for what, fix in (explain_problem(*warning) for warning in result.get("warnings", ())):
         service.note(Text(f"{flow}: warning: {what.en}; {fix.en}", f"{flow}：警告：{what.zh}；{fix.zh}"))
     if "problem" not in result:
@@ -74,11 +56,13 @@ def plan_actions(report: RestoreReport, action: str, flows: list[str], *, second
     return report.plan_sha256
 
 
-def perform_change(service: RestoreService, report: RestoreReport, change: PlannedChange, *options: str) -> None:
+def perform_change(
+    service: RestoreService, report: RestoreReport, change: PlannedChange, window_s: float = inf
+) -> None:
     """Run one planned action on a data flow. It is first journaled as `unknown`, in case this process is killed."""
     change.state = "unknown"
     report.save()
-    change.result = perform_action(service, change.flow, change.action, *options)
+    change.result = perform_action(service, change.flow, change.action, window_s)
     change.state = "done"
     report.save()
 

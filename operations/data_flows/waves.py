@@ -33,7 +33,7 @@ def run_wave(service: RestoreService, action: str, approval: Path | None) -> Res
         for change in report.changes:
             window_s = measure_open_window(cloud, wave, datetime.now(UTC)) if is_cut_over else inf
             service.note(Text(f"{change.flow}: copying and comparing", f"{change.flow}：正在复制并比对"))
-            perform_change(service, report, change, str(window_s))
+            perform_change(service, report, change, window_s)
     return report
 
 

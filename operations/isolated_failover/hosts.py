@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -22,12 +21,11 @@ from inventories.ssh_config import GENERATED_HEADER, list_unattended_settings
 from operations.isolated_failover.network_spec import find_access_service
 from operations.isolated_failover.plan import ACCESS_SERVER, IsolatedFailoverPlan
 from playbooks.controller.connections import HostConnections
-from playbooks.controller.readiness import check_readiness, ssh_command
+from playbooks.controller.readiness import check_readiness
 from stacks.isolated_network.build import BuiltNetwork
 
 T = TypeVar("T")
 KEY_FILE, KNOWN_HOSTS_FILE, CONFIG_FILE = "test.key", "test_known_hosts", "test_ssh_config"
-KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=6")
 
 
 @dataclass(frozen=True)
@@ -37,15 +35,6 @@ class IsolatedHosts:
     targets: Mapping[str, tuple[str, SshTarget]]
     runner: HostConnections
     folder: Path
-
-    def build_command(self, host: str, *argv: str) -> list[str]:
-        """Return the ssh command line that runs a program as root on a test server, over a dedicated connection."""
-        return build_root_command(*self.targets[host], argv)
-
-
-def build_root_command(address: str, target: SshTarget, argv: Sequence[str]) -> list[str]:
-    first, *rest = ssh_command(address, target, shlex.join(target.add_sudo(*argv)))
-    return [first, *KEEPALIVE_OPTIONS, *rest]
 
 
 def call_concurrently(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:

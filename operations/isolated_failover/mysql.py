@@ -5,25 +5,25 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
-from typing import Any
 
 from dr_drills.evidence.isolated_failovers import CopiedData
 from dr_drills.failover.mysql import COMMAND
 from inventories.dependencies import find_dependency
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings import mysql
-from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
+from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.production import (
     build_no_backup_error,
     build_serving_error,
     build_undeployed_error,
-    open_restore_service,
 )
 from operations.isolated_failover.roles import REPOSITORY, RoleRunner, read_role_packages
-from operations.isolated_failover.streams import build_copy_error, pipe_commands
-from operations.restore.mysql import remove_scratch, run_action
+from operations.isolated_failover.streams import HostCommand, build_copy_error, pipe_commands
+from operations.restore.mysql import perform_call, remove_scratch
+from operations.restore.service import RestoreService
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.host.mysql.restore_calls import DescribeDatabases, ListCopies, RestoreNewest
 from topology.derived.applications import ResolvedNeed
 from topology.model import Cloud
 from topology.model.releases import RELEASES
@@ -48,23 +48,20 @@ def list_packages(cloud: Cloud, service: str, _needs: Iterable[ResolvedNeed]) ->
     return tuple(name.format_map(release._asdict()) for name in read_role_packages("mysql"))
 
 
-def _run_at_source(deployed: DeployedCloud, copy: PlannedTestServer, action: str, **options: Any) -> Any:
-    return run_action(open_restore_service(deployed, copy.service, {}), copy.source_host, action, **options)
-
-
 def measure_databases(deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer) -> int:
     """Return the bytes of the databases to copy. Raises GateRefused if the DR site has no usable replica or backup."""
+    service = RestoreService(deployed, copy.service)
     if plan.source == "backup":
-        if not (backups := _run_at_source(deployed, copy, "backups")):
+        if not (backups := perform_call(service, copy.source_host, ListCopies())):
             raise build_no_backup_error(copy.service, copy.source_host)
-        return int(backups[-1]["size"])
-    found = _run_at_source(deployed, copy, "describe")
-    if found["is_serving"]:
+        return backups[-1].size
+    found = perform_call(service, copy.source_host, DescribeDatabases())
+    if found.is_serving:
         raise build_serving_error(copy)
     names = [need.storage_name for need in plan.list_needs(copy.service)]
-    if missing := [name for name in names if name not in found["databases"]]:
+    if missing := [name for name in names if name not in found.databases]:
         raise build_undeployed_error(copy, missing[0])
-    return sum(found["databases"][name]["bytes"] for name in names)
+    return sum(found.databases[name]["bytes"] for name in names)
 
 
 def start_server(copy: PlannedTestServer, roles: RoleRunner) -> None:
@@ -92,20 +89,19 @@ def copy_databases(
     deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer, hosts: IsolatedHosts
 ) -> Iterator[CopiedData]:
     """Copy each database of a service into the test network, and yield a summary per database. Raises GovcloudError."""
-    host, inventory, is_backup = copy.source_host, deployed.inventory, plan.source == "backup"
-    origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
+    service, host, is_backup = RestoreService(deployed, copy.service), copy.source_host, plan.source == "backup"
     with ExitStack() as stack:
         backup_age_s = None
         if is_backup:
-            backup_age_s = _run_at_source(deployed, copy, "restore-newest")
-            stack.callback(remove_scratch, open_restore_service(deployed, copy.service, {}), host)
+            backup_age_s = perform_call(service, host, RestoreNewest())
+            stack.callback(remove_scratch, service, host)
         for need in plan.list_needs(copy.service):
-            name, source = need.storage_name, _run_at_source(deployed, copy, "describe", restored=is_backup)
+            name, source = need.storage_name, perform_call(service, host, DescribeDatabases(is_backup))
             dump = (COMMAND, "dump", json.dumps({"database": name, "restored": is_backup}))
-            load = hosts.build_command(copy.name, COMMAND, "load", json.dumps({"database": name}))
-            pipe_commands(build_root_command(*origin, dump), load, name, deployed.note)
-            answer = hosts.runner.run(copy.name, (COMMAND, "describe"), TIMEOUT_S).splitlines()[-1]
-            before, after = source["databases"][name], json.loads(answer)["result"]["databases"][name]
+            load = HostCommand(hosts.runner, copy.name, (COMMAND, "load", json.dumps({"database": name})))
+            pipe_commands(HostCommand(deployed.hosts, host, dump), load, name, deployed.note)
+            copied = hosts.runner.call(copy.name, DescribeDatabases(), TIMEOUT_S)
+            before, after = source.databases[name], copied.databases[name]
             if after["tables"] != before["tables"]:
                 raise build_copy_error(name, f"the source had {before['tables']} tables, the copy {after['tables']}")
             yield CopiedData(
@@ -115,5 +111,5 @@ def copy_databases(
                 source_host=host,
                 items=after["tables"],
                 bytes=after["bytes"],
-                age_s=backup_age_s if is_backup else source["lag_s"],
+                age_s=backup_age_s if is_backup else source.lag_s,
             )

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from dr_drills.evidence.isolated_failovers import CopiedData
-from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
+from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
-from operations.isolated_failover.streams import pipe_commands
+from operations.isolated_failover.streams import HostCommand, pipe_commands
 from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.applications import ResolvedNeed
 
@@ -38,11 +38,10 @@ def copy_objects(
 
     Raises OutsideFailed.
     """
-    inventory, host = deployed.inventory, copy.source_host
-    origin = inventory.registry.by_name[host].address, inventory.ssh_targets[host]
+    host = copy.source_host
     for need in plan.list_needs(copy.service):
-        export = build_root_command(*origin, _build_argv("export", need))
-        load = hosts.build_command(copy.name, *_build_argv("import", need))
+        export = HostCommand(deployed.hosts, host, _build_argv("export", need))
+        load = HostCommand(hosts.runner, copy.name, _build_argv("import", need))
         pipe_commands(export, load, need.storage_name, deployed.note)
         stored = json.loads(hosts.runner.run(copy.name, _build_argv("measure", need), LISTING_TIMEOUT_S))
         yield CopiedData(application=need.application, need=need.key, kind="objects", source_host=host, **stored)

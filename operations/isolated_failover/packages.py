@@ -13,7 +13,7 @@ from operations.isolated_failover.engines import get_cache_engine, get_database_
 from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.roles import REPOSITORY, read_role_packages
-from operations.isolated_failover.streams import send_files
+from operations.isolated_failover.streams import HostCommand, send_files
 from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
 
@@ -43,7 +43,7 @@ def install_base_packages(
     """
     platform = cloud.get_platform(copy.service)
     folder = bundle if platform.suite == cloud.releases[0] else bundle / platform.suite
-    unpack = hosts.build_command(copy.name, "sh", "-c", "umask 022; exec tar -x -m -p -C /")
+    unpack = HostCommand(hosts.runner, copy.name, ("sh", "-c", "umask 022; exec tar -x -m -p -C /"))
     send_files(unpack, _build_settings(copy, credentials, folder), copy.name)
     hosts.runner.run(copy.name, platform.update_command, APT_TIMEOUT_S)
     # Simulate on the server to find the missing packages. Separate and combined installs may resolve differently.

@@ -14,21 +14,22 @@ from dr_drills.evidence.isolated_failovers import CopiedData
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.backup import list_wal_archives
 from inventories.settings.disk import DataDirectory
-from operations.isolated_failover.hosts import IsolatedHosts, build_root_command
+from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.production import (
     build_no_backup_error,
     build_serving_error,
     build_undeployed_error,
-    open_restore_service,
 )
 from operations.isolated_failover.roles import RoleRunner
-from operations.isolated_failover.streams import build_copy_error, pipe_commands
-from operations.restore.plan import BaseBackup, WalHead
+from operations.isolated_failover.streams import HostCommand, build_copy_error, pipe_commands
+from operations.restore.postgresql_hosts import list_stanzas
 from operations.restore.scratch import open_scratch_copy
 from operations.restore.service import RestoreService
 from playbooks.controller.connections import HostConnections
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.host.backup.restore_scratch import FindArchiveEnd, ListBackups
+from playbooks.host.backup.restore_types import BaseBackup, WalHead
 from playbooks.host.database.patroni_collations import build_locale
 from topology.derived.applications import AGENT_CONNECTIONS, ResolvedNeed
 from topology.derived.database_packages import list_database_packages
@@ -96,7 +97,7 @@ def measure_databases(deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy:
     Raises GateRefused if the DR site has no usable replica or backup of these databases.
     """
     if plan.source == "backup":
-        backups, _ = _list_backups(_open_restore_service(deployed, copy), copy.source_host)
+        backups, _ = _list_backups(RestoreService(deployed, copy.service), copy.source_host)
         return max(backups, key=lambda backup: backup.ended).size
     cluster = json.loads(run_sql(deployed.hosts, copy.source_host, LIVE_SOCKET, "postgres", DESCRIBE_CLUSTER))
     if not cluster["is_replica"]:
@@ -199,8 +200,9 @@ def _copy_database(
     # That role may not comment on an extension that the superuser has installed.
     load = [*AS_POSTGRES, "pg_restore", "--exit-on-error", "--no-owner", "--no-acl", "--no-publications"]
     load += ("--no-tablespaces", *(["--no-comments"] if extensions else []), "-U", name, "-d", name)
-    origin = deployed.inventory.registry.by_name[source.host].address, deployed.inventory.ssh_targets[source.host]
-    pipe_commands(build_root_command(*origin, dump), hosts.build_command(copy.name, *load), name, deployed.note)
+    pipe_commands(
+        HostCommand(deployed.hosts, source.host, dump), HostCommand(hosts.runner, copy.name, load), name, deployed.note
+    )
     after = json.loads(run_sql(hosts.runner, copy.name, LIVE_SOCKET, name, DESCRIBE_DATABASE))
     if after["tables"] != before["tables"]:
         raise build_copy_error(name, f"the source had {before['tables']} tables, but the copy has {after['tables']}")
@@ -224,7 +226,7 @@ def _open_source(
     if plan.source == "replica":
         yield DatabaseSource(host, LIVE_SOCKET)
         return
-    service = _open_restore_service(deployed, copy)
+    service = RestoreService(deployed, copy.service)
     began = float(deployed.hosts.run(host, ("date", "+%s.%N"), QUERY_TIMEOUT_S))
     backups, head = _list_backups(service, host)
     with open_scratch_copy(service, host, backups, None, head) as scratch:
@@ -232,15 +234,9 @@ def _open_source(
         yield DatabaseSource(host, scratch.socket, began, ended)
 
 
-def _open_restore_service(deployed: DeployedCloud, copy: PlannedTestServer) -> RestoreService:
-    inventory, host = deployed.inventory, copy.source_host
-    stanzas = [stanza for where, stanza in list_wal_archives(inventory.registry, copy.service) if where == host]
-    return open_restore_service(deployed, copy.service, {host: sorted(stanzas, key=lambda one: one == copy.service)})
-
-
 def _list_backups(service: RestoreService, host: str) -> tuple[list[BaseBackup], WalHead]:
-    backups = [BaseBackup(**one) for one in service.run_tool(host, "scratch", "backups", *service.stanzas[host])]
-    newest = service.run_tool(host, "scratch", "newest", *service.stanzas[host])
+    stanzas = list_stanzas(service)[host]
+    backups, newest = service.hosts.call(host, ListBackups(stanzas)), service.hosts.call(host, FindArchiveEnd(stanzas))
     if not backups or not newest:
         raise build_no_backup_error(service.name, host)
-    return backups, WalHead(newest["segment"], newest["forks"])
+    return backups, newest

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from dr_drills.evidence.isolated_failovers import IsolatedVerdict
 from govcloud.parallel import NoAnswer
 from govcloud.polling import poll
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from health.probes.host_commands import run_with_limits
+from health.probes.host_commands import run_probe_command
 from health.probes.step_timeouts import WARM_UP_S
 from health.probes.transaction import Presence, TransactionProbe
 from health.smoke_tests.application_records import create_mark
@@ -53,9 +53,7 @@ def probe_application(
         return "unknown", UNVERIFIED
     tested = redirect_application(known, plan)
 
-    def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
-        return run_with_limits(hosts.build_command(host, *argv), stdin, seconds)
-
+    run_on_host = partial(run_probe_command, hosts.runner)
     credentials = ProbeCredentials(keys.ca_certificate, passwords=keys.passwords)
     probe = TransactionProbe(tested, credentials, run_on_host, warm_up_s=WARM_UP_S)
     steps = application.spec.probe

@@ -1,17 +1,10 @@
-"""Opens the production services from which a test failover copies its data, and says why one cannot be used."""
+"""Says why a test failover cannot copy its data from a production service."""
 
 from __future__ import annotations
 
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from operations.isolated_failover.plan import PlannedTestServer
-from operations.restore.service import RestoreService
-from playbooks.controller.deployed_cloud import DeployedCloud
-
-
-def open_restore_service(deployed: DeployedCloud, service: str, stanzas: dict[str, list[str]]) -> RestoreService:
-    access = deployed.home, deployed.inventory, deployed.hosts
-    return RestoreService(service, deployed.path, deployed.cloud, deployed.digest, *access, stanzas, deployed.note)
 
 
 def build_serving_error(copy: PlannedTestServer) -> GateRefused:

@@ -6,34 +6,42 @@ state, so an interrupted run can simply be repeated or cancelled.
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from pathlib import Path
-from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed, WrongUsage
 from govcloud.text import Text
 from inventories.clusters import sql_identifier
 from inventories.dependencies import require_dependency
-from operations.restore.host_program import start_process
-from operations.restore.service import (
-    LONG_TASK_TIMEOUT_S,
-    NoteCallback,
-    RestoreService,
-    build_choice_error,
-    open_service,
+from operations.restore.postgresql_hosts import (
+    find_primary,
 )
-from operations.restore.transfer import transfer_dump
+from operations.restore.postgresql_transfer import relay_script
+from operations.restore.service import RestoreService, build_choice_error
+from playbooks.controller.calls import CallFailed
+from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.host.backup.restore_migrate import (
+    CloseDatabase,
+    DropRehearsal,
+    DumpSnapshot,
+    HoldSnapshot,
+    OpenDatabase,
+    ReadDatabaseState,
+)
+from playbooks.host.backup.restore_tables import ChecksumTables
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
+from playbooks.host.calls import Call, Reply
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt
 from topology.derived.applications import ResolvedNeed, list_applications
-from topology.load import load_cloud
 from topology.model import Cloud
 
+ACTION_TIMEOUT_S = 300.0
 FREE_SPACE_FACTOR = 3
 """Free space needed, as a multiple of the data size: for the data, its WAL, and the WAL archive queue."""
 
@@ -48,12 +56,13 @@ class MigrationDatabase:
     need_path: str = ""
     """The topology path of the `needs` entry for this database; empty for the database of a `kind: app` service."""
 
-    def run_action(self, verb: str) -> Any:
-        return self.service.run_tool(self.host, "migrate", verb, self.name, seconds=300.0)
+    def call(self, build: Callable[[str], Call[Reply]]) -> Reply:
+        """Make a call whose one field is this database's name."""
+        return self.service.hosts.call(self.host, build(self.name), ACTION_TIMEOUT_S)
 
     def compute_checksums(self) -> dict[str, str]:
-        databases = self.service.run_tool(self.host, "tables", "survey", "", self.name, "", seconds=LONG_TASK_TIMEOUT_S)
-        return {name: table["checksum"] for name, table in databases[self.name].items()}
+        tables = self.service.hosts.perform(self.host, ChecksumTables(self.name))
+        return {name: table["checksum"] for name, table in tables.items()}
 
 
 @dataclass(frozen=True)
@@ -94,11 +103,9 @@ def find_source_database(cloud: Cloud, app: str) -> tuple[str, str, str]:
 
 
 @contextmanager
-def open_databases(
-    path: Path, app: str, to: str, note: NoteCallback
-) -> Iterator[tuple[MigrationDatabase, MigrationDatabase]]:
+def open_databases(deployed: DeployedCloud, app: str, to: str) -> Iterator[tuple[MigrationDatabase, MigrationDatabase]]:
     """Yield the application's current database and the target database, holding the cloud's lock."""
-    cloud = load_cloud(path)
+    cloud = deployed.cloud
     current, database, need_path = find_source_database(cloud, app)
     if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
         fix = Text(
@@ -108,37 +115,38 @@ def open_databases(
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)
     _require_choice(to, others, "--to")
-    with open_service(path, current, "", note) as old, open_service(path, to, "", note) as new:
-        pair = replace(_locate_on_primary(old, database), need_path=need_path), _locate_on_primary(new, database)
-        # Ctrl-C aborts the copy immediately, so that the closed database is reopened without delay.
-        with lock_cloud(old.home, "govcloud migrate", note), interruptible_prompt():
-            yield pair
+    old, new = (_locate_on_primary(RestoreService(deployed, name), database) for name in (current, to))
+    # Ctrl-C aborts the copy immediately, so that the closed database is reopened without delay.
+    with lock_cloud(deployed.home, "govcloud migrate", deployed.note), interruptible_prompt():
+        yield replace(old, need_path=need_path), new
 
 
 def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationResult:
     """Copy a snapshot of the old database to the new one. The application keeps using only the old database."""
     _require_target_closed(old, new)
     began = time.monotonic()
-    new.run_action("drop_rehearsal")
-    with start_process(old.service.build_tool_command(old.host, "migrate", "hold", old.name)) as holder:
-        assert holder.stdout
-        if not (line := next((line for line in holder.stdout if line.startswith(b"{")), None)):
-            why = holder.communicate()[1].decode(errors="replace").strip()
-            what = Text(f"cannot take a snapshot of the source database: {why}", f"无法获取源数据库的快照：{why}")
-            raise OutsideFailed(what, code="migration-snapshot-failed", where=old.host)
-        snapshot = json.loads(line)
-        request = snapshot | {
-            "action": "replace-database",
-            "database": new.name,
-            "overwrites": new.run_action("state") != "absent",
-            "stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
-            "room": FREE_SPACE_FACTOR * sum(table["bytes"] for table in snapshot["tables"].values()),
-        }
-        dump = old.service.build_tool_command(old.host, "migrate", "dump", old.name, snapshot["snapshot"])
+    new.call(DropRehearsal)
+    hosts = old.service.hosts
+    with hosts.start(old.host, HoldSnapshot(old.name)) as holder:
         try:
-            kept = transfer_dump(
-                dump, new.service.build_tool_command(new.host, "load", "load"), request, old.service.note
-            )
+            snapshot = holder.wait_for_pause()
+        except CallFailed as error:
+            why = error.what.en
+            what = Text(f"cannot take a snapshot of the source database: {why}", f"无法获取源数据库的快照：{why}")
+            raise OutsideFailed(what, code="migration-snapshot-failed", where=old.host) from error
+        change = PutBack(
+            "replace-database",
+            new.name,
+            snapshot.tables,
+            overwrites=new.call(ReadDatabaseState) != "absent",
+            room=FREE_SPACE_FACTOR * sum(table["bytes"] for table in snapshot.tables.values()),
+            definition=snapshot.definition,
+            stamp=f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
+            needs_superuser=snapshot.needs_superuser,
+        )
+        try:
+            with hosts.start(old.host, DumpSnapshot(old.name, snapshot.name)) as dump:
+                kept = relay_script(new.service, new.host, change, dump.read_output())
         except OutcomeUnknown as error:
             # The transfer's own hints name options of `govcloud restore`, which this command does not have.
             error.fix = Text(
@@ -149,7 +157,7 @@ def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationRe
         except GovcloudError as error:
             error.fix = Text("fix the cause and run the command again", "请排除原因后重试")
             raise
-    rows = {name: table["rows"] for name, table in snapshot["tables"].items()}
+    rows = {name: table["rows"] for name, table in snapshot.tables.items()}
     return MigrationResult(rows, round(time.monotonic() - began, 1), kept)
 
 
@@ -160,25 +168,25 @@ def cut_over(old: MigrationDatabase, new: MigrationDatabase) -> MigrationResult:
     """
     _require_target_closed(old, new)
     try:
-        old.run_action("close")
+        old.call(CloseDatabase)
         copied = copy_snapshot(old, new)
         _require_source_unchanged(old, new)
     except BaseException:
-        _locate_on_primary(old.service, old.name).run_action("reopen")
+        _locate_on_primary(old.service, old.name).call(OpenDatabase)
         raise
-    new.run_action("reopen")
+    new.call(OpenDatabase)
     return copied
 
 
 def cancel_migration(old: MigrationDatabase, new: MigrationDatabase) -> None:
     """Cancel a migration by reopening the old database. Raises GateRefused if the two databases' data differ."""
-    if old.run_action("state") == "open":
+    if old.call(ReadDatabaseState) == "open":
         return
-    if (state := new.run_action("state")) in {"open", "closed"}:
-        new.run_action("close")
+    if (state := new.call(ReadDatabaseState)) in {"open", "closed"}:
+        new.call(CloseDatabase)
         if old.compute_checksums() != new.compute_checksums():
             if state == "open":
-                new.run_action("reopen")
+                new.call(OpenDatabase)
             raise GateRefused(
                 Text(
                     "cannot cancel: the new database's data differs from the old one's",
@@ -188,7 +196,7 @@ def cancel_migration(old: MigrationDatabase, new: MigrationDatabase) -> None:
                 where=new.service.name,
                 fix=Text("finish the migration, then migrate back", "请先完成迁移，再反向迁移"),
             )
-    old.run_action("reopen")
+    old.call(OpenDatabase)
 
 
 def _require_source_unchanged(old: MigrationDatabase, new: MigrationDatabase) -> None:
@@ -196,7 +204,7 @@ def _require_source_unchanged(old: MigrationDatabase, new: MigrationDatabase) ->
 
     This can happen although it is closed to the application: a superuser may write, or a failover may reopen it.
     """
-    if old.service.find_primary() != old.host or old.compute_checksums() != new.compute_checksums():
+    if find_primary(old.service) != old.host or old.compute_checksums() != new.compute_checksums():
         what = Text(
             "the source database changed during the copy; run the command again", "复制期间源数据库发生了变化；请重试"
         )
@@ -204,7 +212,7 @@ def _require_source_unchanged(old: MigrationDatabase, new: MigrationDatabase) ->
 
 
 def _require_target_closed(old: MigrationDatabase, new: MigrationDatabase) -> None:
-    if new.run_action("state") == "open":
+    if new.call(ReadDatabaseState) == "open":
         key = "`needs`" if old.need_path else "`uses`"
         raise GateRefused(
             Text(
@@ -221,7 +229,7 @@ def _require_target_closed(old: MigrationDatabase, new: MigrationDatabase) -> No
 
 
 def _locate_on_primary(service: RestoreService, name: str) -> MigrationDatabase:
-    if (host := service.find_primary()) is None:
+    if (host := find_primary(service)) is None:
         fix = Text("deploy the service and check `govcloud status`", "请先部署，并查看 `govcloud status`")
         raise OutsideFailed(
             Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix

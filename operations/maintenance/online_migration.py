@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from math import inf
-from pathlib import Path
 
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
-from operations.data_flows.actions import AlreadyCutOver, open_flow_hosts, perform_change, plan_actions
+from operations.data_flows.actions import AlreadyCutOver, perform_change, plan_actions
 from operations.data_flows.waves import measure_open_window
 from operations.maintenance.migrate import MigrationResult
 from operations.restore.report import record_restore_run
-from operations.restore.service import NoteCallback
+from operations.restore.service import RestoreService
+from playbooks.controller.deployed_cloud import DeployedCloud
 from topology.derived.data_flows import ResolvedDataFlow, list_data_flows
 from topology.model import Cloud
 
@@ -37,16 +37,17 @@ def choose_actions(flow: ResolvedDataFlow, to: str, *, cut_over: bool, cancel: b
     return ["roll-back" if cut_over else "compare"]
 
 
-def migrate_online(path: Path, flow: ResolvedDataFlow, actions: list[str], note: NoteCallback) -> MigrationResult:
+def migrate_online(deployed: DeployedCloud, flow: ResolvedDataFlow, actions: list[str]) -> MigrationResult:
     """Run the wave actions for one database under one journal and report. Re-raises the error if an action fails."""
     failure: BaseException | None = None
-    with open_flow_hosts(path, flow.wave, note) as service, record_restore_run(service, actions[-1]) as report:
+    service, note = RestoreService(deployed, flow.wave), deployed.note
+    with record_restore_run(service, actions[-1]) as report:
         try:
             for action in actions:
                 is_timed = action == "cut-over"
                 window_s = measure_open_window(service.cloud, flow.wave, datetime.now(UTC)) if is_timed else inf
                 plan_actions(report, action, [flow.name], second_person=False)
-                perform_change(service, report, report.changes[-1], str(window_s))
+                perform_change(service, report, report.changes[-1], window_s)
         except (GovcloudError, KeyboardInterrupt) as error:
             if not (isinstance(error, AlreadyCutOver) and "cut-over" in actions):
                 failure = error  # the report records it and does not pass it on

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from datetime import UTC
 from functools import partial
 from hashlib import sha256
-from typing import Any
 
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid
 from govcloud.parallel import Unknown
@@ -25,12 +24,21 @@ from operations.restore.files import (
     list_service_accounts,
 )
 from operations.restore.lock import hold_restore_lock
-from operations.restore.plan import BaseBackup
 from operations.restore.plan_file import record_plan
 from operations.restore.report import PlannedChange, RestoreReport, record_restore_run
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService, build_choice_error
 from operations.restore.write_hold import NOT_MANAGED, WriteHold, list_program_hosts
+from playbooks.host.backup.restore_types import BaseBackup
+from playbooks.host.object_store.restore_calls import (
+    CompareFiles,
+    CopyFilesBeside,
+    DescribeHistory,
+    PutBackFiles,
+    ReconcileFiles,
+    RemoveNewFiles,
+)
+from playbooks.host.object_store.restore_replies import FileHistory
 from topology.derived.applications import find_application
 
 BESIDE_PREFIX = "govcloud-restored-"
@@ -40,14 +48,15 @@ BESIDE_PREFIX = "govcloud-restored-"
 class _FileChange:
     """The restore of an account's files. The report lists its `entry` if they `differ` from those of the restore point.
 
-    `compared_at` is by the store's clock. A server of version 1.0 gives none.
+    `compared_at` is by the store's clock.
     """
 
     account: FileAccount
-    options: dict[str, Any]
+    at: float
+    under: str
     entry: PlannedChange
     differ: bool
-    compared_at: float | None
+    compared_at: float
 
 
 def select_data(service: RestoreService, path: str) -> tuple[ApplicationData, str]:
@@ -73,7 +82,7 @@ def select_data(service: RestoreService, path: str) -> tuple[ApplicationData, st
 
 def list_restore_points(
     service: RestoreService,
-) -> tuple[dict[str, list[BaseBackup] | Unknown], dict[FileAccount, dict[str, Any] | None]]:
+) -> tuple[dict[str, list[BaseBackup] | Unknown], dict[FileAccount, FileHistory | None]]:
     """Return the backups at each repository, and the state of each bucket's and folder's history; None if unknown."""
     if service.is_application:
         data = select_data(service, "")[0]
@@ -85,10 +94,10 @@ def list_restore_points(
     else:
         accounts = list_service_accounts(service.cloud, service.name)
         backups = RESTORE_ENGINES[service.kind].list_backups(service)
-    tool, histories = FileTool(service), dict[FileAccount, dict[str, Any] | None]()
+    tool, histories = FileTool(service), dict[FileAccount, FileHistory | None]()
     for account in accounts:
         try:
-            histories[account] = tool.run(account, "describe")
+            histories[account] = tool.run(account, DescribeHistory(account.name))
         except GovcloudError as error:
             histories[account] = None
             service.note(Text(error.say("en"), error.say("zh")))
@@ -107,13 +116,15 @@ def restore_application(
             compared = [_compare(tool, account, request, under, report) for account in data.accounts]
             files = [one for one in compared if one.differ]
             for name in sorted({name for name, _ in data.databases}):
-                stack.enter_context(hold_restore_lock(service.home, name, service.note))
+                stack.enter_context(hold_restore_lock(service.deployed.home, name, service.note))
             databases = [
                 RESTORE_ENGINES[one.kind].compare_databases(one, names, request, report, stack)
                 for one, names in _group_databases(service, data)
             ]
             if report.changes:
-                parts = [[one.account.name, one.options] for one in files] + [one.digest for one in databases]
+                parts = [[one.account.name, {"at": one.at, "under": one.under}] for one in files] + [
+                    one.digest for one in databases
+                ]
                 purpose = Text(f"restore the application {service.name}", f"恢复应用 {service.name}")
                 record_plan(service, report, sha256(json.dumps(parts).encode()).hexdigest(), purpose, request.at)
         finally:
@@ -122,7 +133,7 @@ def restore_application(
             _copy_beside(tool, files, request, report)
         elif not request.put_back:
             announce_plan(service, report)
-        marker = RestoreMarker(service.home, service.name, request.path)
+        marker = RestoreMarker(service.deployed.home, service.name, request.path)
         if request.put_back and report.changes:
             approve_changes(service, request, report)
             if data.accounts and any(one.digest for one in databases) and not list_program_hosts(service):
@@ -154,7 +165,9 @@ def _put_back(
 
     A managed program that has both is stopped from the first swap of a database until the files match it.
     """
-    began = [(one, _put_back_files(tool, one, report)) for one in compared if one.differ]
+    differing = [one for one in compared if one.differ]
+    for change in differing:
+        _put_back_files(tool, change, report)
     with WriteHold(service) as hold:
         for database in databases:
             database.put_back(hold.begin if compared else lambda: None)
@@ -164,9 +177,8 @@ def _put_back(
                     _reconcile_files(service, tool, change, report)
             finally:
                 _flush_caches(service)
-        for change, until in began:
-            # A file that is newer than the comparison may belong to a row of a database that was not replaced.
-            _remove_new_files(service, tool, change, change.compared_at or until, report)
+        for change in differing:
+            _remove_new_files(service, tool, change, report)
         hold.end()
 
 
@@ -189,21 +201,20 @@ def _flush_caches(service: RestoreService) -> None:
 def _compare(
     tool: FileTool, account: FileAccount, request: RestoreRequest, under: str, report: RestoreReport
 ) -> _FileChange:
-    options = {"at": request.at.timestamp(), "under": under}
-    result = tool.run(account, "compare", **options)
-    if under and not (result["same"] or result["changed"] or result["missing"]):
+    result = tool.run(account, CompareFiles(account.name, request.at.timestamp(), under))
+    if under and not (result.same or result.changed or result.missing):
         raise InputInvalid(
             Text("this path had no file at that time", "该路径在所选时刻没有文件"),
             code="restore-object-not-found",
             where=request.path,
             fix=Text("try another --at, or a shorter --path", "请尝试其他 --at，或更短的 --path"),
         )
-    report.record_files(account, request.at, result)
+    report.record_files(account, tool.last_host, request.at, result)
     details = {"need": account.need, "path": f"{account.need}/{under}"}
-    entry = PlannedChange(action="restore-files", second_person=result["overwrites"], details=details)
-    if result["changes"]:
+    entry = PlannedChange(action="restore-files", second_person=result.overwrites, details=details)
+    if result.changes:
         report.changes.append(entry)
-    return _FileChange(account, options, entry, bool(result["changes"]), result.get("began"))
+    return _FileChange(account, request.at.timestamp(), under, entry, bool(result.changes), result.began)
 
 
 def _copy_beside(tool: FileTool, files: list[_FileChange], request: RestoreRequest, report: RestoreReport) -> None:
@@ -211,14 +222,14 @@ def _copy_beside(tool: FileTool, files: list[_FileChange], request: RestoreReque
     for change in files:
         report.beside.append(f"{change.account.folder or change.account.need}/{directory}")
         report.save()
-        if not tool.run(change.account, "copy_beside", **change.options, directory=directory)["files"]:
+        if not tool.run(change.account, CopyFilesBeside(change.account.name, change.at, change.under, directory)).files:
             report.beside.pop()
 
 
-def _put_back_files(tool: FileTool, change: _FileChange, report: RestoreReport) -> float:
+def _put_back_files(tool: FileTool, change: _FileChange, report: RestoreReport) -> None:
     change.entry.state = "unknown"
     report.save()
-    return float(tool.run(change.account, "put_back", **change.options, may_overwrite=bool(report.approval))["began"])
+    tool.run(change.account, PutBackFiles(change.account.name, change.at, change.under, bool(report.approval)))
 
 
 def _reconcile_files(service: RestoreService, tool: FileTool, change: _FileChange, report: RestoreReport) -> None:
@@ -228,9 +239,10 @@ def _reconcile_files(service: RestoreService, tool: FileTool, change: _FileChang
         entry.state = "unknown"
         report.changes.append(entry)
     report.save()
-    action = "reconcile" if change.compared_at else "put_back"
-    result = tool.run(change.account, action, **change.options, may_overwrite=bool(report.approval))
-    if count := result.get("unrestored"):
+    result = tool.run(
+        change.account, ReconcileFiles(change.account.name, change.at, change.under, bool(report.approval))
+    )
+    if count := result.unrestored:
         what = Text(
             f"{count:,} file(s) were overwritten during the restore, and may not match the restored rows",
             f"{count:,} 个文件在恢复期间被覆盖，可能与恢复出的记录不一致",
@@ -238,7 +250,7 @@ def _reconcile_files(service: RestoreService, tool: FileTool, change: _FileChang
         option = f"--path {change.account.need}"
         fix = Text(f"repeat the command with {option} and an approval", f"请加上 {option} 并经批准后重新执行")
         raise AnswerNo(what, code="restore-files-changed", where=label, fix=fix)
-    if count := result["files"]:
+    if count := result.files:
         service.note(
             Text(
                 f"{label}: brought back {count:,} file(s) that were deleted or overwritten during the restore",
@@ -251,12 +263,13 @@ def _reconcile_files(service: RestoreService, tool: FileTool, change: _FileChang
             report.changes.remove(entry)
 
 
-def _remove_new_files(
-    service: RestoreService, tool: FileTool, change: _FileChange, until: float, report: RestoreReport
-) -> None:
+def _remove_new_files(service: RestoreService, tool: FileTool, change: _FileChange, report: RestoreReport) -> None:
     if change.entry.second_person:
-        history = tool.run(change.account, "remove_new", **change.options, until=until)
-        if history["bytes"] > history["limit"]:
+        # A file that is newer than the comparison may belong to a row of a database that was not replaced.
+        history = tool.run(
+            change.account, RemoveNewFiles(change.account.name, change.at, change.under, change.compared_at)
+        )
+        if history.bytes > history.limit:
             label = change.account.label
             service.note(
                 Text(

@@ -63,12 +63,15 @@ def require_second_person(
             ),
         )
     verified = verify_approval(
-        approval, load_approvers(service.path, service.cloud, service.home.folder, approval.parsed_statement.who)
+        approval,
+        load_approvers(
+            service.deployed.path, service.cloud, service.deployed.home.folder, approval.parsed_statement.who
+        ),
     )
     require_valid_approval(
         verified,
         ApprovalRequirement(
-            service.cloud.name, plan, service.digest, get_operator_names(), read_operator_fingerprints(), used
+            service.cloud.name, plan, service.deployed.digest, get_operator_names(), read_operator_fingerprints(), used
         ),
         datetime.now(UTC),
     )

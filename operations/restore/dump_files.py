@@ -20,7 +20,8 @@ from typing import Any, NamedTuple, Self
 from govcloud.errors import InputInvalid
 from govcloud.text import Text, make_printable
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress
-from operations.restore.service import NoteCallback, RestoreService
+from operations.restore.service import RestoreService
+from playbooks.controller.deployed_cloud import NoteCallback
 from playbooks.host.decoding import decode_utf8_or_gbk
 from topology.derived.applications import list_needs_of_service
 from topology.derived.size_limits import compute_size_limit_gb

@@ -64,7 +64,7 @@ def load_dump(
 
 def mark_load(application: RestoreService, need: str, source: Path, *options: str) -> AbstractContextManager[None]:
     """Record a load as unfinished during a block. A dump is loaded whole or not at all, but files can fail partway."""
-    marker = RestoreMarker(application.home, application.name, "load", need)
+    marker = RestoreMarker(application.deployed.home, application.name, "load", need)
     arguments = [application.name, need, "--from", str(source.absolute()), *options]
     return marker.hold("app load", arguments, lambda error: error.code == "files-load-failed")
 

@@ -10,10 +10,10 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from operations.restore import mysql, postgresql, postgresql_dumps, rebuild, redis
 from operations.restore.dump_files import DumpOptions
-from operations.restore.plan import BaseBackup
 from operations.restore.report import RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService
+from playbooks.host.backup.restore_types import BaseBackup
 from topology.derived.applications import ResolvedNeed
 
 

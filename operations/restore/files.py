@@ -2,26 +2,23 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed
-from govcloud.text import Text, make_printable
-from operations.restore.host_program import call_host_program
-from operations.restore.progress import describe_progress
+from govcloud.text import Text
+from operations.restore.progress import ProgressPrinter
 from operations.restore.service import RestoreService
 from operations.restore.target_time import format_utc
+from playbooks.controller.calls import CallFailed, OtherRevision
+from playbooks.host.calls import Call, Reply
 from topology.derived.applications import list_applications
 from topology.derived.dependencies import app_account_name, find_app_store
 from topology.derived.service_kind import list_databases
 from topology.kinds.app import find_app_database
 from topology.model import Cloud
 
-TOOL = "/usr/local/lib/govcloud/object_restore.py"
-ACTIVITY = Text("files", "文件")
+PHASES = {"files": Text("files", "文件")}
 
 
 @dataclass(frozen=True)
@@ -80,41 +77,40 @@ def list_service_accounts(cloud: Cloud, service: str) -> list[FileAccount]:
 
 
 class FileTool:
-    """Runs the actions of the host program. They can all be repeated, so a lost server is replaced by the next one."""
+    """Makes the calls about files. They can all be repeated, so a lost server is replaced by the next one."""
 
     def __init__(self, service: RestoreService) -> None:
         self._service = service
         self._failed: set[str] = set()
+        self.last_host = ""
 
     def list_servers(self, store: str) -> list[str]:
         """Return a store's servers: those that `--from` names first, and those that have failed last."""
-        hosts, preferred = self._service.inventory.registry.of_service(store), self._service.repository
+        hosts, preferred = self._service.deployed.registry.of_service(store), self._service.repository
         ordered = sorted(hosts, key=lambda host: (host.name in self._failed, preferred not in {host.name, host.site}))
         return [host.name for host in ordered]
 
-    def run(self, account: FileAccount, action: str, **options: Any) -> dict[str, Any]:
-        """Return an action's result, with the `host` on which it ran. Raises GovcloudError."""
+    def run(self, account: FileAccount, call: Call[Reply]) -> Reply:
+        """Return the reply of the first server that succeeds, which becomes `last_host`. Raises GovcloudError."""
         *others, last = self.list_servers(account.store)
         for host in others:
             try:
-                return self.run_on(host, account, action, **options)
+                return self.run_on(host, account, call)
             except OutsideFailed as error:
                 self._failed.add(host)
                 self._service.note(Text(error.say("en"), error.say("zh")))
-        return self.run_on(last, account, action, **options)
+        return self.run_on(last, account, call)
 
-    def run_on(self, host: str, account: FileAccount, action: str, **options: Any) -> dict[str, Any]:
-        """Run an action on one server. Raises GovcloudError; after an OutsideFailed, another might succeed."""
-
-        def describe(counts: Mapping[str, int], seconds: float) -> Text:
-            done = f"{counts['files']:,} ({counts['bytes'] >> 20:,} MiB) / {counts['listed']:,}"
-            return describe_progress(f"{host}, {account.label}", ACTIVITY, done, seconds)
-
-        argv = ("env", "EVENTLET_NO_GREENDNS=yes", TOOL, action, account.name, json.dumps(options))
-        answer = call_host_program(self._service.build_ssh_command(host, *argv), describe, self._service.note)
-        if "error" in answer:
-            raise _build_error(answer["error"], make_printable(answer["detail"]), host, account)
-        return {"host": host, **answer["result"]}
+    def run_on(self, host: str, account: FileAccount, call: Call[Reply]) -> Reply:
+        """Make a call to one server. Raises GovcloudError; after an OutsideFailed, another might succeed."""
+        service, self.last_host = self._service, host
+        try:
+            return service.hosts.perform(host, call, ProgressPrinter(service.note, f"{host}, {account.label}", PHASES))
+        except OtherRevision:
+            raise
+        except OutsideFailed as error:
+            cause = error.cause if isinstance(error, CallFailed) else ""
+            raise _build_error(cause, error.what.en, host, account) from error
 
 
 def _build_error(code: str, detail: str, host: str, account: FileAccount) -> GovcloudError:
@@ -123,7 +119,7 @@ def _build_error(code: str, detail: str, host: str, account: FileAccount) -> Gov
         fix = Text(f"the earliest restorable time is {first}", f"最早可恢复到 {first}")
         what = Text("the history of these files does not reach that time", "这些文件的历史版本不覆盖该时刻")
         return InputInvalid(what, code="restore-time-not-covered", where=account.label, fix=fix)
-    if code == "no-history" or f"{TOOL}’: No such file" in detail or f"{TOOL}': No such file" in detail:
+    if code == "no-history":
         fix = Text(
             "remove `history_gb: 0`, if it is set, and deploy; restore the rest with --database or --path",
             "若设置了 `history_gb: 0` 请删除，然后部署；其余数据可用 --database 或 --path 恢复",

@@ -2,27 +2,40 @@
 
 from __future__ import annotations
 
-import json
 import math
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any
 
-from dr_drills.failover.mysql import COMMAND
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed
-from govcloud.parallel import Unknown, call_parallel
-from govcloud.text import Text, make_printable
-from operations.restore.host_program import call_host_program
+from govcloud.parallel import BackgroundCalls, Unknown
+from govcloud.text import Text
 from operations.restore.lock import build_stopped_error
 from operations.restore.mysql_dumps import FINDINGS, build_refusal
-from operations.restore.plan import BaseBackup, compare_tables, compute_plan_digest, plan_changes, select_requested
-from operations.restore.progress import describe_progress
+from operations.restore.plan import compare_tables, compute_plan_digest, plan_changes, select_requested
+from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
-from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
+from operations.restore.service import RestoreService
+from playbooks.controller.calls import CallFailed, OtherRevision
+from playbooks.controller.connections import CALL_TIMEOUT_S
+from playbooks.host.backup.restore_types import BaseBackup
+from playbooks.host.calls import INTERRUPTED, Call, Reply
+from playbooks.host.mysql.restore_calls import (
+    AdmitApplications,
+    ComparedServers,
+    CompareDump,
+    CompareRestored,
+    FindLostHistory,
+    IsServing,
+    ListCopies,
+    PutBackDatabase,
+    RehearseRestore,
+    RemoveScratch,
+)
 from playbooks.host.mysql.settings import PROGRAM, WORK
 from topology.derived.applications import list_needs_of_service
 
@@ -34,26 +47,18 @@ PHASES = {
     "replay": Text("replaying binary logs", "正在重放二进制日志"),
     "compare": Text("computing checksums", "正在计算校验和"),
     "load": Text("loading rows", "正在载入数据"),
+    "other": Text("size of the data on the volume:", "数据卷的已用空间："),
 }
 
 
-def describe_phase(host: str, progress: Mapping[str, Any] | str, seconds: float) -> Text:
-    """Return a progress line. A host sends only text between phases, and always if version 1.0 deployed it."""
-    if isinstance(progress, str):
-        return describe_progress(host, Text("MySQL", "MySQL"), progress, seconds)
-    return describe_progress(host, PHASES[progress["phase"]], f"{progress['percent']}%", seconds, progress["left_s"])
-
-
-def run_action(service: RestoreService, host: str, action: str, content: Iterable[bytes] = (), **options: Any) -> Any:
-    """Run an action of the host's command with `content` as its input, and return its result. Raises GovcloudError."""
-    command = service.build_ssh_command(host, COMMAND, action, json.dumps(options))
-    describe = partial(describe_phase, host)
-    answer = call_host_program(command, describe, service.note, lambda stdin: stdin.writelines(content))
-    if answer.get("error") == "dump":
-        raise build_refusal(service.name, answer["detail"])
-    if "error" in answer:
-        raise _build_error(service, host, answer["error"], make_printable(answer["detail"]))
-    return answer["result"]
+def perform_call(service: RestoreService, host: str, call: Call[Reply], content: Iterable[bytes] = ()) -> Reply:
+    """Return the reply to a call with `content` as its input. Raises GovcloudError."""
+    try:
+        return service.hosts.perform(host, call, ProgressPrinter(service.note, host, PHASES), content)
+    except CallFailed as error:
+        if error.cause == "dump":
+            raise build_refusal(service.name, error.detail) from error
+        raise _build_error(service, host, error.cause, error.what.en) from error
 
 
 def _build_error(service: RestoreService, host: str, code: str, detail: str) -> GovcloudError:
@@ -64,7 +69,7 @@ def _build_error(service: RestoreService, host: str, code: str, detail: str) -> 
             "去掉 --at 可列出可恢复的时间；若该时刻前后发生过回切，请选择更早的时刻",
         )
         return InputInvalid(what, code="restore-time-not-covered", where=service.name, fix=fix)
-    if code == "interrupted":
+    if code == INTERRUPTED:
         return build_stopped_error(service.name)
     if code == "busy":
         what = Text("another restore or load is running on this host", "该主机上正在进行另一项恢复或载入")
@@ -89,14 +94,17 @@ def _build_error(service: RestoreService, host: str, code: str, detail: str) -> 
 
 def find_primary(service: RestoreService) -> str:
     """Return the member that serves clients. Raises OutsideFailed if there is none."""
-    hosts = [host.name for host in service.inventory.registry.of_service(service.name)]
-    calls = {host: partial(service.run_json_command, host, (COMMAND, "status"), QUERY_TIMEOUT_S) for host in hosts}
-    for host, answer in call_parallel(calls, QUERY_TIMEOUT_S).items():
-        if not isinstance(answer, Unknown) and answer["result"].get(host, {}).get("is_serving"):
-            return host
+    hosts = [host.name for host in service.deployed.registry.of_service(service.name)]
+    calls = {host: partial(service.hosts.call, host, IsServing()) for host in hosts}
+    answers = BackgroundCalls(calls).collect(CALL_TIMEOUT_S)
+    if serving := [host for host, answer in answers.items() if answer is True]:
+        return serving[0]
+    if outdated := [answer for answer in answers.values() if isinstance(answer, OtherRevision)]:
+        raise outdated[0]
+    path = service.deployed.path
     fix = Text(
-        f"run `govcloud recover {service.path}`; if all volumes are lost, deploy with --refresh, then use --rebuild",
-        f"请执行 `govcloud recover {service.path}`；若所有数据卷均已丢失，请先以 --refresh 部署，再使用 --rebuild",
+        f"run `govcloud recover {path}`; if all volumes are lost, deploy with --refresh, then use --rebuild",
+        f"请执行 `govcloud recover {path}`；若所有数据卷均已丢失，请先以 --refresh 部署，再使用 --rebuild",
     )
     what = Text("no primary is reachable", "没有可达的主库")
     raise OutsideFailed(what, code="primary-unreachable", where=service.name, fix=fix)
@@ -104,7 +112,7 @@ def find_primary(service: RestoreService) -> str:
 
 def find_rebuild_time(service: RestoreService) -> datetime:
     """Return the last time that the backups have from before all volumes were lost. Raises GateRefused without one."""
-    if (at := run_action(service, find_primary(service), "lost-history")) is None:
+    if (at := perform_call(service, find_primary(service), FindLostHistory())) is None:
         what = Text("the members still have the data that was backed up", "各节点仍保有已备份的数据")
         fix = Text(
             "to return to an earlier time, use --at and --put-back", "如需回到较早时刻，请使用 --at 与 --put-back"
@@ -115,14 +123,14 @@ def find_rebuild_time(service: RestoreService) -> datetime:
 
 def finish_rebuild(service: RestoreService) -> None:
     """Let the applications in, now that all their databases are back."""
-    run_action(service, find_primary(service), "accounts")
+    perform_call(service, find_primary(service), AdmitApplications())
 
 
 def list_backups(service: RestoreService) -> dict[str, list[BaseBackup] | Unknown]:
     """Return the copies in the object store, as the primary lists them."""
     host = find_primary(service)
-    found = run_action(service, host, "backups")
-    return {host: [BaseBackup(service.name, one["id"][:8], int(one["at"]), one["size"], 0, "") for one in found]}
+    found = perform_call(service, host, ListCopies())
+    return {host: [BaseBackup(service.name, one.id[:8], int(one.at), one.size, 0, "") for one in found]}
 
 
 def _list_databases(service: RestoreService) -> list[str]:
@@ -136,19 +144,17 @@ def compare_databases(
     began, host = time.monotonic(), find_primary(service)
     service.note(Text(f"{host}: restoring into a temporary server", f"{host}：正在恢复到临时实例"))
     databases = list(names) or _list_databases(service)
-    replaced = {"table_to_replace": request.table} if request.put_back and request.table else {}
-    result = run_action(service, host, "compare", (), at=request.at.timestamp(), databases=databases, **replaced)
+    replaced = request.table if request.put_back else ""
+    result = perform_call(service, host, CompareRestored(request.at.timestamp(), databases, replaced))
     if request.keep:
         report.logins.append(service.format_login_command(host, *SCRATCH_CLIENT))
     else:
         stack.callback(remove_scratch, service, host)
-    if request.table:
-        for side in ("restored", "live"):
-            result[side] = {
-                name: {one: stats for one, stats in tables.items() if one == request.table}
-                for name, tables in result[side].items()
-            }
-    result["restored"] = select_requested(result["restored"], ",".join(names), request.table)
+    restored, live = (
+        {name: {one: stats for one, stats in own.items() if request.table in {"", one}} for name, own in side.items()}
+        for side in (result.restored, result.live)
+    )
+    result = replace(result, restored=dict(select_requested(restored, ",".join(names), request.table)), live=dict(live))
     report.copies.append(_describe_copy(host, result, request.at, began))
     return _plan_replacement(service, host, result, request.at, report, request.table)
 
@@ -164,17 +170,17 @@ def compare_dump(
     """Try a dump in a temporary server. Return the plan, and the objects under each of DUMP_FINDINGS."""
     host = find_primary(service)
     service.note(Text(f"{host}: trying the dump in a temporary server", f"{host}：正在临时实例中试载入"))
-    result = run_action(service, host, "inspect-dump", dump, database=database)
+    result = perform_call(service, host, CompareDump(database), dump)
     stack.callback(remove_scratch, service, host)
-    return _plan_replacement(service, host, result, datetime.fromtimestamp(0, UTC), report), result["findings"]
+    return _plan_replacement(service, host, result, datetime.fromtimestamp(0, UTC), report), result.findings
 
 
 def _plan_replacement(
-    service: RestoreService, host: str, result: Mapping[str, Any], at: datetime, report: RestoreReport, table: str = ""
+    service: RestoreService, host: str, result: ComparedServers, at: datetime, report: RestoreReport, table: str = ""
 ) -> ComparedDatabase:
     """Record the changes that make the live databases match those of the temporary server."""
-    live = {name: tables for name, tables in result["live"].items() if tables or table}
-    changes = plan_changes({name: own for name, own in result["restored"].items() if own or name in live}, live, table)
+    live = {name: tables for name, tables in result.live.items() if tables or table}
+    changes = plan_changes({name: own for name, own in result.restored.items() if own or name in live}, live, table)
     entries = [
         PlannedChange(action=one.action, second_person=one.overwrites, database=one.database, table=table)
         for one in changes
@@ -196,25 +202,25 @@ def _put_back(
         service.note(Text(f"{host}: loading into {entry.database}", f"{host}：正在载入 {entry.database}"))
         entry.state = "unknown"
         report.save()
-        entry.kept = run_action(service, host, "put-back", database=entry.database, table=entry.table)
+        entry.kept = perform_call(service, host, PutBackDatabase(entry.database, entry.table))
         entry.state = "done"
 
 
 def remove_scratch(service: RestoreService, host: str) -> None:
     with suppress(GovcloudError):  # the host removes it by itself after four hours
-        run_action(service, host, "remove-scratch")
+        perform_call(service, host, RemoveScratch())
 
 
 def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
     """Checksum the live databases, restore that very state from the object store, and record the comparison."""
     began, host = time.monotonic(), find_primary(service)
-    result = run_action(service, host, "rehearse", databases=_list_databases(service))
-    if any(result["live"].values()):
-        report.copies.append(_describe_copy(host, result, datetime.fromtimestamp(result["at"], UTC), began))
+    result = perform_call(service, host, RehearseRestore(_list_databases(service)))
+    if any(result.live.values()):
+        report.copies.append(_describe_copy(host, result, datetime.fromtimestamp(result.at, UTC), began))
 
 
-def _describe_copy(host: str, result: Mapping[str, Any], at: datetime, began: float) -> RestoredCopy:
-    tables = compare_tables({name: {} for name in result["live"]} | result["restored"], result["live"])
-    loaded = next(iter(result.get("loaded", {}).values()), None)  # the same for all databases
+def _describe_copy(host: str, result: ComparedServers, at: datetime, began: float) -> RestoredCopy:
+    tables = compare_tables({name: {} for name in result.live} | result.restored, result.live)
+    loaded = next(iter(result.loaded.values()), None)  # the same for all databases
     seconds = round(time.monotonic() - began, 1)
-    return RestoredCopy(host, result["backup"], at.isoformat(), seconds, tables, loaded, result.get("predictions", {}))
+    return RestoredCopy(host, result.backup, at.isoformat(), seconds, tables, loaded, result.predictions)

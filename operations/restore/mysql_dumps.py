@@ -187,13 +187,9 @@ OBSTACLES = {
 
 
 def build_refusal(service: str, answer: str) -> InputInvalid:
-    """Return the error for a host's JSON list of obstacles. A host of an earlier release sends one sentence."""
+    """Return the error for a host's JSON list of obstacles."""
     causes, remedies = [], []
-    try:
-        obstacles = json.loads(answer)
-    except ValueError:
-        obstacles = [("statement", 0, "", answer)]
-    for kind, line, name, detail in obstacles:
+    for kind, line, name, detail in json.loads(answer):
         cause, remedy = OBSTACLES.get(kind, OBSTACLES["statement"])
         causes.append(describe_obstacle(cause, line, detail, name))
         remedies.append(remedy)

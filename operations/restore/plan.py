@@ -11,43 +11,19 @@ from typing import Any
 
 from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
+from playbooks.host.backup.restore_types import (
+    BaseBackup,
+    RestoreChange,
+    TableStats,
+    WalHead,
+)
 
-TableStats = Mapping[str, Mapping[str, Any]]
-"""Each table's row count, checksum, columns and size, by qualified table name."""
 DatabaseStats = Mapping[str, TableStats]
 """Table statistics by database name."""
 MAINTENANCE_DATABASE = "postgres"
 """The database to which Patroni stays connected. A restore never replaces it as a whole."""
 REHEARSAL_MAX_BYTES = 256 << 20
 """Size limit (data plus WAL) for test-loading a whole database in a restore rehearsal. Larger ones are sampled."""
-
-
-@dataclass(frozen=True)
-class BaseBackup:
-    """A base backup that ended at Unix time `ended`, at `lsn` on `timeline`."""
-
-    stanza: str
-    label: str
-    ended: int
-    size: int
-    timeline: int
-    lsn: str
-
-
-@dataclass(frozen=True)
-class WalHead:
-    """The end of the WAL archive: the last complete segment, and the LSN at which each earlier timeline ended."""
-
-    segment: str
-    forks: Mapping[str, str]
-
-    @property
-    def timeline(self) -> int:
-        return int(self.segment[:8], 16)
-
-    def descends_from(self, backup: BaseBackup) -> bool:
-        fork = self.forks.get(str(backup.timeline), "0/0")
-        return backup.timeline == self.timeline or _parse_lsn(backup.lsn) <= _parse_lsn(fork)
 
 
 @dataclass(frozen=True)
@@ -62,17 +38,6 @@ class TableComparison:
     state: str
     restored_rows: int | None
     live_rows: int | None
-
-
-@dataclass(frozen=True)
-class RestoreChange:
-    """One change that --put-back makes to the live data, in one transaction. `room` is the bytes of disk it needs."""
-
-    action: str
-    database: str
-    tables: TableStats
-    overwrites: bool
-    room: int
 
 
 def find_backup_before(backups: Iterable[BaseBackup], at: datetime, head: WalHead | None) -> BaseBackup | None:
@@ -215,7 +180,3 @@ def _get_columns(tables: TableStats) -> dict[str, Any]:
 
 def _estimate_space(tables: TableStats) -> int:
     return 2 * sum(int(stats.get("bytes") or 0) + int(stats.get("object_bytes") or 0) for stats in tables.values())
-
-
-def _parse_lsn(lsn: str) -> list[int]:
-    return [int(part, 16) for part in lsn.split("/")]

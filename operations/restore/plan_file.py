@@ -38,20 +38,20 @@ def record_plan(
     actions = [purpose, *([Text(f"restore point: {time}", f"恢复时刻：{time}")] if time else [])]
     actions += (*_name_applications(service, report), *(change(one.document()) for one in report.changes))
     content = {
-        "topology_sha256": service.digest,
+        "topology_sha256": service.deployed.digest,
         "data_sha256": data_digest,
         "actions": [line._asdict() for line in actions],
         "losses": [line._asdict() for one in report.changes for line in _describe_loss(one, time)],
     }
     report.plan_sha256 = hash_plan(content)
     if report.needs_second_person:
-        save_plan_file(service.home.folder / PLANS_FOLDER, content)
+        save_plan_file(service.deployed.home.folder / PLANS_FOLDER, content)
 
 
 def format_signing(service: RestoreService, report: RestoreReport) -> Text:
     """Return the command with which an approver reads and signs the recorded plan."""
-    file = get_plan_path(service.home.folder / PLANS_FOLDER, str(report.plan_sha256))
-    return format_approve_command(service.path, file)
+    file = get_plan_path(service.deployed.home.folder / PLANS_FOLDER, str(report.plan_sha256))
+    return format_approve_command(service.deployed.path, file)
 
 
 def _name_applications(service: RestoreService, report: RestoreReport) -> Iterator[Text]:

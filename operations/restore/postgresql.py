@@ -5,41 +5,44 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from shlex import quote
-from typing import Any
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
-from operations.restore.host_step import start_step
+from operations.restore import postgresql_hosts
 from operations.restore.plan import (
     MAINTENANCE_DATABASE,
-    BaseBackup,
     TableComparison,
-    TableStats,
-    WalHead,
     compare_tables,
     compute_plan_digest,
     compute_sample_share,
     plan_rehearsal_load,
     select_requested,
 )
-from operations.restore.postgresql_plan import (
-    DatabaseSurvey,
-    PutBack,
-    add_definitions,
-    compare_surveys,
-    plan_database,
-    plan_table,
-)
+from operations.restore.postgresql_hosts import build_no_primary_error, find_primary, list_stanzas, require_primary
+from operations.restore.postgresql_plan import add_definitions, compare_surveys, plan_database, plan_table
+from operations.restore.postgresql_transfer import PHASES, copy_to_primary
+from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
-from operations.restore.service import LONG_TASK_TIMEOUT_S, RestoreService
-from operations.restore.transfer import build_unchanged_error, build_unknown_outcome_error, may_have_committed
+from operations.restore.service import RestoreService
+from playbooks.controller.calls import OtherRevision
+from playbooks.host.backup.restore_issued import FindIssuedValues
+from playbooks.host.backup.restore_scratch import DefineDatabase
+from playbooks.host.backup.restore_survey import DatabaseSurvey, FindTable, ListDependencies, SurveyDatabases
+from playbooks.host.backup.restore_tables import ChecksumTables, FlushWal, ListDatabases, MarkTables
+from playbooks.host.backup.restore_types import (
+    BaseBackup,
+    PutBack,
+    TableStats,
+    WalHead,
+)
+from playbooks.host.calls import Call, Reply
 
 Surveys = dict[str, DatabaseSurvey]
 SHARES_SCRATCH = False
@@ -51,7 +54,7 @@ UNLOGGED_ROWS_STAY = Text(
     "backups have no rows of unlogged tables, so a put-back leaves them their present rows",
     "备份不含 unlogged 表的数据，放回时此类表保留现有数据",
 )
-list_backups = RestoreService.list_backups
+list_backups = postgresql_hosts.list_backups
 
 
 @dataclass(frozen=True)
@@ -67,8 +70,9 @@ def compare_databases(
     service: RestoreService, names: Sequence[str], request: RestoreRequest, report: RestoreReport, stack: ExitStack
 ) -> ComparedDatabase:
     """Restore into a temporary instance that lasts as long as `stack`, and record the comparison and the plan."""
+    list_stanzas(service)  # a wrong --from is reported before any host is asked
     (database,) = names or ("",)
-    began, primary = time.monotonic(), service.find_primary()
+    began, primary = time.monotonic(), find_primary(service)
     if primary is None and request.put_back:
         raise build_no_primary_error(service)
     request = replace(request, database=database)
@@ -76,9 +80,9 @@ def compare_databases(
     scratch = _open_first_scratch_copy(service, request, head, stack)
     service.note(Text("comparing with the live data", "正在与现网数据比对"))
     database, table = _find_table(service, scratch, request) if request.table else (request.database, "")
-    found, present = _ask_both_sides(service, scratch, primary, "survey", database, table)
-    select_requested(found, database, "")
-    restored, live = ({name: DatabaseSurvey(**own) for name, own in side.items()} for side in (found, present or {}))
+    restored, present = _ask_both_sides(service, scratch, primary, partial(SurveyDatabases, database, table))
+    select_requested({name: {} for name in restored}, database, "")
+    live = present or {}
     comparisons = [
         row
         for name, then in restored.items()
@@ -116,7 +120,7 @@ def _open_first_scratch_copy(
 ) -> ScratchCopy:
     """Restore into a temporary PostgreSQL instance, trying each backup repository until one succeeds."""
     failed: GovcloudError | None = None
-    found = service.list_backups()
+    found = list_backups(service)
     for host, backups in (
         {host: repository_backups for host, repository_backups in found.items() if repository_backups != []} or found
     ).items():
@@ -136,8 +140,7 @@ def _open_first_scratch_copy(
 
 def _find_table(service: RestoreService, scratch: ScratchCopy, request: RestoreRequest) -> tuple[str, str]:
     """Return the database and the SQL name of the restored table that the user means. Raises InputInvalid."""
-    argv = "survey", "find_table", scratch.socket, request.database, request.table
-    found = service.run_tool(scratch.host, *argv, seconds=LONG_TASK_TIMEOUT_S)
+    found = service.hosts.perform(scratch.host, FindTable(scratch.socket, request.database, request.table))
     select_requested({database: {table: {}} for database, table in found}, request.database, request.table)
     if len(found) > 1:
         names = [table for _, table in found]
@@ -163,8 +166,8 @@ def _plan_put_back(
     for name, then in restored.items():
         change = plan_table(name, table, then, live.get(name)) if table else plan_database(name, then, live.get(name))
         if change and change.action == "create-table":
-            objects, present = _ask_both_sides(service, scratch, primary, "dependencies", name)
-            change = add_definitions(change, then.definitions, objects, present)
+            objects, present = _ask_both_sides(service, scratch, primary, partial(ListDependencies, name))
+            change = add_definitions(change, then.definitions, objects, present or ())
             others = (label for label in change.created if label not in then.definitions)
             comparisons += (TableComparison(name, label, "missing", None, None) for label in others)
         elif table and then.definitions != live[name].definitions:
@@ -183,15 +186,14 @@ def _put_back(
     report: RestoreReport,
     before_swap: Callable[[], None] = lambda: None,
 ) -> None:
-    if (primary := service.find_primary()) is None:  # it may have moved while waiting for confirmation
-        raise build_no_primary_error(service)
+    primary = require_primary(service)  # it may have moved while waiting for confirmation
     for change, entry in changes:
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
-        request = asdict(change) | {"stamp": f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"}
-        if change.lost_sequences:
-            request["issued"] += _read_issued_values(service, scratch, head, change.lost_sequences)
+        issued = change.issued + _read_issued_values(service, scratch, head, change.lost_sequences)
+        request = replace(change, issued=issued, stamp=f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}")
         if not entry.table:
-            request |= _describe_database(service, scratch, change.database) | {"keeps_leases": True}
+            definition = service.hosts.call(scratch.host, DefineDatabase(scratch.socket, change.database))
+            request = replace(request, definition=definition, keeps_leases=True)
         entry.state = "unknown"
         report.save()
         try:
@@ -202,87 +204,45 @@ def _put_back(
         entry.state = "done"
 
 
-def _read_issued_values(service: RestoreService, scratch: ScratchCopy, head: WalHead, files: dict[str, str]) -> Any:
+def _read_issued_values(
+    service: RestoreService, scratch: ScratchCopy, head: WalHead, files: dict[str, str]
+) -> list[tuple[str, int]]:
+    if not files:
+        return []
     service.note(Text("reading the last values of lost sequences from the WAL", "正在从 WAL 读取已丢失序列的最后取值"))
-    with start_step(service, scratch.host, "survey", "issued", scratch.socket) as step:
-        step.send({"head": asdict(head), "files": files})
-        found = step.receive()
-    if not found["is_complete"]:
+    found = service.hosts.perform(scratch.host, FindIssuedValues(scratch.socket, head, files))
+    if not found.is_complete:
         service.note(
             Text(
                 f"the WAL archive has a gap after --at, so these sequences may repeat values: {', '.join(files)}",
                 f"WAL 归档在 --at 之后存在缺口，以下序列可能重复发号：{'、'.join(files)}",
             )
         )
-    return found["issued"]
-
-
-def copy_to_primary(
-    service: RestoreService,
-    scratch: ScratchCopy,
-    primary: str,
-    request: dict[str, Any],
-    before_swap: Callable[[], None] = lambda: None,
-) -> list[str]:
-    """Have the primary fetch and load a dump of the restored copy. Return where the replaced data is kept.
-
-    Raises:
-        OutsideFailed: nothing was changed.
-        OutcomeUnknown: the connection was lost after the commit was requested.
-    """
-    where, is_confirmed = request["database"], False
-    source = {"host": scratch.host, "address": service.fleet.get_host(scratch.host).address}
-    wanted = {"socket": scratch.socket, "database": where, "action": request["action"], "tables": [*request["tables"]]}
-    try:
-        with (
-            start_step(service, scratch.host, "migrate", "offer") as sender,
-            start_step(service, primary, "migrate", "pull") as loader,
-        ):
-            sender.send(
-                source | wanted | {"peer": primary, "share": request.get("share"), "created": request.get("created")}
-            )
-            loader.send(request | {"source": source | sender.receive()})
-            loader.receive()
-            before_swap()
-            is_confirmed = True
-            loader.send("commit")
-            return list(loader.receive())
-    except KeyboardInterrupt:
-        if not is_confirmed:
-            raise
-        raise build_unknown_outcome_error(where, "interrupted") from None
-    except OutsideFailed as error:
-        if error.code == "restore-tools-missing":
-            raise
-        if is_confirmed and may_have_committed(loader.process.returncode, error.what.en):
-            raise build_unknown_outcome_error(where, error.what.en) from error
-        raise build_unchanged_error(where, error.what.en) from error
-
-
-def _describe_database(service: RestoreService, scratch: ScratchCopy, database: str) -> dict[str, Any]:
-    """Return a restored database's definition and extensions, which must be created before its dump is loaded."""
-    source = scratch.socket, database
-    return {verb: service.run_tool(scratch.host, "scratch", verb, *source) for verb in ("definition", "extensions")}
+    return found.values
 
 
 def _flush_wal(service: RestoreService, primary: str) -> WalHead:
-    return WalHead(**service.run_tool(primary, "tables", "flush"))
+    return service.hosts.call(primary, FlushWal())
 
 
 def _ask_both_sides(
-    service: RestoreService, scratch: ScratchCopy, primary: str | None, verb: str, *argv: str
-) -> tuple[Any, Any]:
-    """Return the answers about the restored and the live data, which the two hosts read at the same time."""
+    service: RestoreService, scratch: ScratchCopy, primary: str | None, build_call: Callable[[str], Call[Reply]]
+) -> tuple[Reply, Reply | None]:
+    """Return the replies about the restored and the live data, which the two hosts read at the same time.
+
+    `build_call` takes the socket of the server to read, which is empty for the live one.
+    """
     with ExitStack() as stack:
-        live = stack.enter_context(start_step(service, primary, "survey", verb, "", *argv)) if primary else None
-        with start_step(service, scratch.host, "survey", verb, scratch.socket, *argv) as restored:
-            found = restored.receive()
-        return found, live.receive() if live and found else None
+        live = None
+        if primary:
+            show = ProgressPrinter(service.note, primary, PHASES)
+            live = stack.enter_context(service.hosts.start(primary, build_call(""), show))
+        restored = _read_tables(service, scratch.host, build_call(scratch.socket))
+        return restored, live.wait() if live and restored else None
 
 
-def _compute_checksums(service: RestoreService, host: str, *argv: str) -> Any:
-    with start_step(service, host, "tables", "supervise", *argv) as step:
-        return step.receive()
+def _read_tables(service: RestoreService, host: str, call: Call[Reply]) -> Reply:
+    return service.hosts.perform(host, call, ProgressPrinter(service.note, host, PHASES))
 
 
 def _build_copy_result(scratch: ScratchCopy, at: datetime, began: float, tables: list[TableComparison]) -> RestoredCopy:
@@ -291,10 +251,9 @@ def _build_copy_result(scratch: ScratchCopy, at: datetime, began: float, tables:
 
 def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
     """Checksum the live databases, restore that state from every repository, and record the comparisons."""
-    if (primary := service.find_primary()) is None:
-        raise build_no_primary_error(service)
-    stanza = service.fleet.get_host(primary).backup.stanza
-    backups = {host: own for host, own in service.list_backups().items() if stanza in service.stanzas[host]}
+    stanzas, primary = list_stanzas(service), require_primary(service)
+    stanza = service.deployed.fleet.get_host(primary).backup.stanza
+    backups = {host: own for host, own in list_backups(service).items() if stanza in stanzas[host]}
     if marks := _checksum_databases(service, primary, report):
         head = _flush_wal(service, primary)
         for host, repository_backups in backups.items():
@@ -307,15 +266,16 @@ def rehearse_databases(service: RestoreService, report: RestoreReport) -> None:
 def _checksum_databases(service: RestoreService, primary: str, report: RestoreReport) -> list[DatabaseChecksums]:
     """Compute the table checksums of each non-empty database. A failure is recorded, and the others continue."""
     marks = []
-    for database in service.run_tool(primary, "tables", "databases"):
+    for database in service.hosts.call(primary, ListDatabases()):
         try:
-            marked, tables = _compute_checksums(service, primary, "mark", database)
-        except NoAnswer:
+            marked = _read_tables(service, primary, MarkTables(database))
+        except (NoAnswer, OtherRevision):
             raise
         except OutsideFailed as error:
             report.record_error(error)
         else:
-            marks += [DatabaseChecksums(database, datetime.fromisoformat(marked), tables)] if tables else []
+            if marked.tables:
+                marks.append(DatabaseChecksums(database, datetime.fromisoformat(marked.at), marked.tables))
     return marks
 
 
@@ -334,10 +294,7 @@ def _verify_repository(
             if mark is not marks[0]:
                 began = time.monotonic()
                 advance_scratch_copy(service, scratch, mark.at)
-            restored = {
-                mark.database: {},
-                **_compute_checksums(service, host, "survey", scratch.socket, mark.database, ""),
-            }
+            restored = {mark.database: _read_tables(service, host, ChecksumTables(mark.database, scratch.socket))}
             report.copies.append(
                 copy := _build_copy_result(
                     scratch, mark.at, began, compare_tables(restored, {mark.database: mark.tables})
@@ -357,15 +314,14 @@ def _rehearse_load(
 
     The load runs the database's own functions, so it must not happen on the shared repository host.
     """
-    if (primary := service.find_primary()) is None:
-        raise build_no_primary_error(service)
+    primary = require_primary(service)
     service.note(Text(f"{primary}: trial load of {database}", f"{primary}：正在试载入 {database}"))
-    change = plan_rehearsal_load(database, tables)
-    request = asdict(change) | _describe_database(service, scratch, database)
+    definition = service.hosts.call(scratch.host, DefineDatabase(scratch.socket, database))
+    change = PutBack(**vars(plan_rehearsal_load(database, tables)), definition=definition)
 
     def time_load(share: float) -> float:
         began = time.monotonic()
-        copy_to_primary(service, scratch, primary, request | {"share": share})
+        copy_to_primary(service, scratch, primary, replace(change, share=share))
         return time.monotonic() - began
 
     seconds = time_load(0)
@@ -373,13 +329,3 @@ def _rehearse_load(
     # Connections and the schema take the same time at any size, so only the time that more rows add is scaled.
     if copy.loaded == "sample" and (share := compute_sample_share(tables)) and (more := time_load(share) - seconds) > 0:
         copy.estimated_load_seconds = round(seconds + more / share, 1)
-
-
-def build_no_primary_error(service: RestoreService) -> OutsideFailed:
-    fix = Text(
-        f"run `govcloud recover {service.path}`; if all members are lost: govcloud restore {service.path} --rebuild",
-        f"govcloud recover {service.path}；若所有节点均已丢失：govcloud restore {service.path} --rebuild",
-    )
-    return OutsideFailed(
-        Text("no primary is reachable", "没有可达的主库"), code="primary-unreachable", where=service.name, fix=fix
-    )

@@ -1,32 +1,31 @@
-"""Loads a pg_dump file. One program on the primary tries it in a staging database, and then waits for the decision."""
+"""Loads a pg_dump file. One call on the primary tries it in a staging database, and then waits for the decision."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import ExitStack, suppress
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from functools import partial
 from hashlib import sha256
-from subprocess import Popen, TimeoutExpired
-from threading import Thread
-from typing import Any, get_args
+from typing import get_args
 
-from govcloud.errors import GovcloudError, OutcomeUnknown, OutsideFailed
-from govcloud.text import Text, make_printable
+from govcloud.errors import InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.text import Text
 from operations.restore.dump_files import DumpOptions, find_size_limit
 from operations.restore.dump_obstacles import build_obstacles_error, describe_obstacle
-from operations.restore.host_program import read_answer, start_process
-from operations.restore.postgresql import build_no_primary_error
-from operations.restore.progress import describe_progress
+from operations.restore.postgresql_hosts import (
+    require_primary,
+)
+from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoreReport
 from operations.restore.request import ComparedDatabase
-from operations.restore.service import TOOL_MISSING_PATTERN, RestoreService, build_tools_missing_error
-from operations.restore.transfer import send_chunk
+from operations.restore.service import RestoreService
+from playbooks.controller.calls import CallFailed, OtherRevision, RunningCall
+from playbooks.host.backup.restore_import import UNCHANGED, DumpTrial, ImportDump
 from topology.model.extensions import Extension
 
-CLEAN_UP_SECONDS = 120
-LOADING = Text("size of the staging database:", "暂存数据库的大小：")
+PHASES = {"staging": Text("size of the staging database:", "暂存数据库的大小：")}
 DUMP_FINDINGS = {
     "rows": Text("rows in the dump", "转储文件中的行数"),
     "owner": Text("owners replaced by the application's role", "属主已替换为应用的角色"),
@@ -170,60 +169,52 @@ def compare_dump(
     options: DumpOptions = DumpOptions(),  # noqa: B008 - a tuple
 ) -> tuple[ComparedDatabase, dict[str, list[str]]]:
     """Load a dump into a staging database that lasts as long as `stack`. Return the plan and the findings."""
-    if (host := service.find_primary()) is None:
-        raise build_no_primary_error(service)
+    host = require_primary(service)
     service.note(Text(f"{host}: trying the dump in a staging database", f"{host}：正在暂存数据库中试载入"))
-    process = stack.enter_context(start_process(service.build_tool_command(host, "migrate", "import_dump")))
-    target = options._asdict() | {"offered": get_args(Extension)}
-    request = {"database": database, "limit": find_size_limit(service, database), "target": target}
+    call = ImportDump(
+        database,
+        find_size_limit(service, database),
+        f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
+        get_args(Extension),
+        options.declared_zone,
+        list(options.source_roles),
+    )
     digest = sha256(json.dumps(["load", service.name, database, *options.source_roles]).encode())
-    failures = list[Exception]()
 
-    def send() -> None:
-        assert process.stdin
-        try:
-            with suppress(BrokenPipeError):  # the program has ended, and its answer says why
-                send_chunk(process.stdin, json.dumps(request).encode())
-                for chunk in filter(None, dump):
-                    digest.update(chunk)
-                    send_chunk(process.stdin, chunk)
-                send_chunk(process.stdin, b"")
-        except Exception as error:  # noqa: BLE001 - raised in the caller's thread
-            failures.append(error)
-            with suppress(BrokenPipeError):
-                process.stdin.close()
+    def read_dump() -> Iterator[bytes]:
+        for chunk in dump:
+            digest.update(chunk)
+            yield chunk
 
-    Thread(target=send, daemon=True).start()
-    receive = partial(read_answer, process, partial(describe_progress, host, LOADING), service.note)
-    if "error" in (answer := receive()):
-        raise failures[0] if failures else _build_error(database, answer)
-    stack.callback(_await_clean_up, process)
-    if not answer.get("reads_target"):  # the program of an earlier release would switch row security off
-        raise build_tools_missing_error(database)
-    action = "replace-database" if answer["overwrites"] else "create-database"
-    report.changes.append(entry := PlannedChange(action=action, second_person=answer["overwrites"], database=database))
-    return ComparedDatabase(digest.hexdigest(), partial(_swap, process, receive, entry, report)), answer["result"]
+    loader = stack.enter_context(
+        service.hosts.start(host, call, ProgressPrinter(service.note, host, PHASES), read_dump())
+    )
+    try:
+        trial = loader.wait_for_pause()
+    except OtherRevision:
+        raise
+    except OutsideFailed as error:
+        raise _build_unchanged_error(database, error) from error
+    if trial.obstacles:
+        raise _build_refusal(database, trial)
+    action = "replace-database" if trial.overwrites else "create-database"
+    report.changes.append(entry := PlannedChange(action=action, second_person=trial.overwrites, database=database))
+    return ComparedDatabase(digest.hexdigest(), partial(_swap, loader, entry, report)), trial.findings
 
 
-def _swap(
-    process: Popen[bytes], receive: Callable[[], dict[str, Any]], entry: PlannedChange, report: RestoreReport
-) -> None:
-    assert process.stdin
-    entry.state, stamp = "unknown", f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"
+def _swap(loader: RunningCall[ImportDump], entry: PlannedChange, report: RestoreReport) -> None:
+    if loader.process.poll() is not None:
+        ended = Text("the connection ended before the confirmation", "连接在确认之前已中断")
+        raise _build_unchanged_error(entry.database, OutsideFailed(ended, code="ssh-connection-closed"))
+    entry.state = "unknown"
     report.save()
     try:
-        process.stdin.write(f"{stamp}\n".encode())
-        process.stdin.flush()
-        answer = receive()
-    except BrokenPipeError:
-        answer = {"error": "unchanged", "detail": "the connection ended before the confirmation"}
-    except KeyboardInterrupt:
-        answer = {"error": "unavailable", "detail": "interrupted"}
-    if answer.get("error") == "unchanged":
-        entry.state = "not-done"
-        raise _build_error(entry.database, answer)
-    if "error" in answer:
-        why, kept = make_printable(answer["detail"]), f"govcloud_kept_{stamp}_*"
+        entry.kept = loader.resume()
+    except (OutsideFailed, KeyboardInterrupt) as error:
+        if isinstance(error, CallFailed) and error.cause == UNCHANGED:
+            entry.state = "not-done"
+            raise _build_unchanged_error(entry.database, error) from error
+        why, kept = str(error) or "interrupted", f"govcloud_kept_{loader.call.stamp}_*"
         raise OutcomeUnknown(
             Text(
                 f"the dump was loaded either completely or not at all: {why}",
@@ -232,30 +223,24 @@ def _swap(
             code="dump-load-unconfirmed",
             where=entry.database,
             fix=Text(f"it was loaded if the primary has a database {kept}", f"若主库上存在数据库 {kept}，则已载入"),
-        )
-    entry.kept, entry.state = answer["result"], "done"
+        ) from error
+    entry.state = "done"
 
 
-def _await_clean_up(process: Popen[bytes]) -> None:
-    """Let the host drop the staging database and release its lock, so that the command can be repeated at once."""
-    with suppress(TimeoutExpired):
-        process.communicate(timeout=CLEAN_UP_SECONDS)
+def _build_unchanged_error(database: str, error: OutsideFailed) -> OutsideFailed:
+    what = Text(
+        f"loading the dump failed, and this database is unchanged: {error.what.en}",
+        f"载入转储失败，该数据库未被修改：{error.what.zh}",
+    )
+    fix = Text("fix the cause and repeat", "请排除原因后重试")
+    return OutsideFailed(what, code="dump-load-failed", where=database, fix=fix)
 
 
-def _build_error(database: str, answer: Mapping[str, Any]) -> GovcloudError:
-    if answer["error"] != "dump":
-        why = make_printable(answer["detail"])
-        if TOOL_MISSING_PATTERN.search(why):
-            return build_tools_missing_error(database)
-        what = Text(
-            f"loading the dump failed, and this database is unchanged: {why}", f"载入转储失败，该数据库未被修改：{why}"
-        )
-        fix = Text("fix the cause and repeat", "请排除原因后重试")
-        return OutsideFailed(what, code="dump-load-failed", where=database, fix=fix)
-    lines = [describe_obstacle(OBSTACLES[code], line, detail) for code, line, detail in answer["obstacles"]]
-    if any(line for _, line, _ in answer["obstacles"]):
-        kinds = (kind for kind in EXPLAINING_FINDINGS if kind in answer["findings"])
-        lines += (describe_obstacle(DUMP_FINDINGS[kind], 0, ", ".join(answer["findings"][kind])) for kind in kinds)
+def _build_refusal(database: str, trial: DumpTrial) -> InputInvalid:
+    lines = [describe_obstacle(OBSTACLES[code], line, detail) for code, line, detail in trial.obstacles]
+    if any(line for _, line, _ in trial.obstacles):
+        kinds = (kind for kind in EXPLAINING_FINDINGS if kind in trial.findings)
+        lines += (describe_obstacle(DUMP_FINDINGS[kind], 0, ", ".join(trial.findings[kind])) for kind in kinds)
     fix = Text(
         "remove the cause, and dump the schema and data with pg_dump --create --file=FILE DATABASE",
         "请排除原因，并用 pg_dump --create --file=文件 数据库 导出结构和数据",

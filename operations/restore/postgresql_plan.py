@@ -2,66 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 from posixpath import dirname
-from typing import Any
 
 from govcloud.errors import GateRefused
 from govcloud.text import Text
-from operations.restore.plan import (
-    MAINTENANCE_DATABASE,
-    RestoreChange,
-    TableComparison,
-    TableStats,
-    compare_tables,
-    plan_changes,
+from operations.restore.plan import MAINTENANCE_DATABASE, TableComparison, compare_tables, plan_changes
+from playbooks.host.backup.restore_survey import DatabaseSurvey, ObjectGraph
+from playbooks.host.backup.restore_types import (
+    PutBack,
 )
 
-ObjectGraph = Mapping[str, Mapping[str, Any]]
-"""The `kind`, `owner` and `needs` of each object of a database, by its label and in the order of loading."""
 VISIBILITY_KINDS = ("POLICY ", "ROW SECURITY ")
-
-
-@dataclass(frozen=True)
-class DatabaseSurvey:
-    """What `restore_survey.py` found in a database, or in one table and its descendants.
-
-    `tables` are those whose rows are in a backup. `definitions` has a checksum for each object's label. `ancestors`
-    are the tables from which the chosen one inherits.
-    """
-
-    tables: TableStats = field(default_factory=dict)
-    unlogged: TableStats = field(default_factory=dict)
-    materialized: TableStats = field(default_factory=dict)
-    sequences: TableStats = field(default_factory=dict)
-    sequence_files: Mapping[str, str] = field(default_factory=dict)
-    definitions: Mapping[str, str] = field(default_factory=dict)
-    ancestors: list[str] = field(default_factory=list)
-
-    @property
-    def contents(self) -> TableStats:
-        """The tables and materialized views whose rows can be compared."""
-        views = {name: {"rows": None, "checksum": "", **own} for name, own in self.materialized.items()}
-        return {**self.tables, **views}
-
-
-@dataclass(frozen=True)
-class PutBack(RestoreChange):
-    """A change with all that the hosts do besides loading rows.
-
-    They create the objects labelled in `created`, refresh the materialized views in `refreshed`, copy the live rows of
-    the unlogged tables in `carried`, and move each sequence in `issued` past the value beside it. `lost_sequences`
-    has the files of those that have been dropped or restarted, and whose last values only the WAL has.
-    """
-
-    ancestors: list[str] = field(default_factory=list)
-    created: list[str] = field(default_factory=list)
-    refreshed: list[str] = field(default_factory=list)
-    carried: list[str] = field(default_factory=list)
-    issued: list[tuple[str, int]] = field(default_factory=list)
-    lost_sequences: dict[str, str] = field(default_factory=dict)
-    sequence_oids: dict[str, int] = field(default_factory=dict)
 
 
 def compare_surveys(database: str, then: DatabaseSurvey, now: DatabaseSurvey | None) -> list[TableComparison]:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from threading import Event, Thread
 
 from govcloud.errors import OutsideFailed
-from govcloud.text import Text
-from operations.restore.service import NoteCallback
+from govcloud.text import Text, make_printable
+from playbooks.controller.deployed_cloud import NoteCallback
+from playbooks.host.calls import Progress
 
 PROGRESS_SECONDS = 15
 
@@ -25,26 +26,27 @@ def describe_progress(host: str, activity: Text, progress: str, seconds: float, 
 
 
 class ProgressPrinter:
-    """Prints a host's progress at each new activity and at intervals, with the time left at that activity's rate."""
+    """Prints a call's progress at each new phase and at intervals, with the time left at that phase's rate."""
 
-    def __init__(self, note: NoteCallback, host: str) -> None:
-        self.host, self._note = host, note
+    def __init__(self, note: NoteCallback, host: str, phases: Mapping[str, Text]) -> None:
+        self._note, self._host, self._phases = note, host, phases
         self._began = self._shown_at = self._first_at = time.monotonic()
-        self._activity: Text | None = None
-        self._first_done = self._total = 0
+        self._first = Progress("")
 
-    def show(self, activity: Text, done: int = 0, total: int = 0, otherwise: str = "") -> None:
-        """Record that `done` of `total` bytes are done. `otherwise` is shown if the total is unknown."""
-        now, is_new = time.monotonic(), activity != self._activity
-        if is_new or total != self._total:
-            self._activity, self._total, self._first_at, self._first_done = activity, total, now, done
+    def __call__(self, progress: Progress) -> None:
+        now, is_new = time.monotonic(), progress.phase != self._first.phase
+        done, total, left_s = progress.done, progress.total, progress.left_s
+        if is_new or total != self._first.total:
+            self._first, self._first_at = progress, now
         if not is_new and now < self._shown_at + PROGRESS_SECONDS:
             return
+        self._shown_at = now
+        if self._first.done < done < total:
+            left_s = (total - done) * (now - self._first_at) / (done - self._first.done)
         amount = f"{done >> 20} / {total >> 20} MB" if done <= total else f"{done >> 20} MB"
-        self._shown_at, left_s = now, None
-        if self._first_done < done < total:
-            left_s = (total - done) * (now - self._first_at) / (done - self._first_done)
-        self._note(describe_progress(self.host, activity, amount if total else otherwise, now - self._began, left_s))
+        shown = amount if total else make_printable(progress.detail)
+        if activity := self._phases.get(progress.phase):
+            self._note(describe_progress(self._host, activity, shown, now - self._began, left_s))
 
 
 @contextmanager

@@ -9,12 +9,12 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import Any
+from typing import TypeVar
 
 from dr_drills.failover.actions.route import build_route_command
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, STOP_SECONDS
@@ -24,12 +24,30 @@ from govcloud.text import Text
 from inventories.components import Component
 from inventories.settings.backup import list_wal_archives
 from operations.restore.approval import require_second_person
-from operations.restore.plan import BaseBackup, WalHead
 from operations.restore.plan_file import record_plan
+from operations.restore.postgresql_hosts import (
+    list_backups,
+    list_stanzas,
+)
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport, record_restore_run
 from operations.restore.scratch import choose_backup, choose_target_timeline
-from operations.restore.service import LONG_TASK_TIMEOUT_S, QUERY_TIMEOUT_S, RestoreService
+from operations.restore.service import RestoreService
+from playbooks.controller.connections import CALL_TIMEOUT_S
+from playbooks.host.backup.restore_scratch import ArchiveEnd, FindArchiveEnd
+from playbooks.host.backup.restore_types import (
+    BaseBackup,
+    ReplayOrder,
+)
+from playbooks.host.database.patroni_restore import (
+    InspectMember,
+    InstallCopy,
+    MemberState,
+    ReadRebuildProgress,
+    ResetClusterKeys,
+    SetDataAside,
+    UnpackBackup,
+)
 from stacks.rollout.recovery_lock import lock_cloud_for_recovery
 from topology.planning.cluster_state import ClusterSide
 
@@ -38,21 +56,19 @@ START_SECONDS = 180
 STALL_SECONDS = 900
 SPARE_BYTES = 1 << 30
 RESTORING, COPYING = Text("restoring", "正在恢复"), Text("copying from the primary", "正在从主库复制")
+UNPACK_SECONDS = 14 * 86400.0
+"""Practically unlimited, because the host ends a restore that stalls."""
+Result = TypeVar("Result")
 COMMAND = "govcloud restore --rebuild"
 
 
 @dataclass(frozen=True)
 class RebuildSource:
-    """The backup and WAL from which a cluster is rebuilt.
-
-    `archived` is when the last WAL segment was archived; `system` is the PostgreSQL system identifier.
-    """
+    """The backup and WAL from which a cluster is rebuilt."""
 
     repository: str
     backup: BaseBackup
-    head: WalHead
-    system: str
-    archived: datetime
+    head: ArchiveEnd
     at: datetime | None
 
     @property
@@ -76,8 +92,8 @@ def rebuild_cluster(
     with record_restore_run(service, "rebuild") as report:
         source, hosts = _choose_source(service, at), _inspect_hosts(service)
         first, *others = _list_hosts(service)
-        empty = [host for host in others if not hosts[host]["has_data"]]
-        if hosts[first]["running"] == source.system and hosts[first]["in_order"] and empty:
+        empty = [host for host in others if not hosts[host].has_data]
+        if hosts[first].running == source.head.system and hosts[first].is_healthy and empty:
             _require_space(source, {host: hosts[host] for host in empty})
             names = ", ".join(empty)
             service.note(
@@ -89,10 +105,11 @@ def rebuild_cluster(
             confirm()
             others = empty
         else:
-            details = {"repository": source.repository, "until": (at or source.archived).isoformat(timespec="seconds")}
-            left_out = {
-                host for host, _ in list_wal_archives(service.inventory.registry, service.name)
-            } - service.stanzas.keys()
+            until = at or datetime.fromtimestamp(source.head.archived, UTC)
+            details = {"repository": source.repository, "until": until.isoformat(timespec="seconds")}
+            left_out = {host for host, _ in list_wal_archives(service.deployed.registry, service.name)} - list_stanzas(
+                service
+            ).keys()
             may_lose = _has_data(service, source, hosts) or bool(at or left_out)
             _require_space(source, {host: hosts[host] for host in others})
             change = PlannedChange(
@@ -119,7 +136,7 @@ def _restore_primary(service: RestoreService, source: RebuildSource, report: Res
     report.copies.append(
         RestoredCopy(source.repository, source.backup.label, last, round(time.monotonic() - began, 1), [])
     )
-    with lock_cloud_for_recovery(service.home, COMMAND, service.note):
+    with lock_cloud_for_recovery(service.deployed.home, COMMAND, service.note):
         unsigned = _has_data(service, source, _inspect_hosts(service)) and not change.second_person
         if unsigned or _choose_source(service, source.at).digest != source.digest:
             what = Text(
@@ -137,11 +154,11 @@ def _restore_primary(service: RestoreService, source: RebuildSource, report: Res
 def _choose_source(service: RestoreService, at: datetime | None) -> RebuildSource:
     """Choose the repository with the newest WAL, and a backup in it. Raises OutsideFailed or InputInvalid."""
     calls = {
-        host: partial(service.run_tool, host, "scratch", "newest", *stanzas)
-        for host, stanzas in service.stanzas.items()
+        host: partial(service.hosts.call, host, FindArchiveEnd(stanzas))
+        for host, stanzas in list_stanzas(service).items()
     }
-    ends = {}
-    for host, result in call_parallel(calls, QUERY_TIMEOUT_S).items():
+    ends: dict[str, ArchiveEnd] = {}
+    for host, result in call_parallel(calls, CALL_TIMEOUT_S).items():
         if isinstance(result, Unknown):
             fix = Text(
                 "bring this repository back, or choose another with --from", "请恢复该备份库，或用 --from 指定另一个"
@@ -156,21 +173,19 @@ def _choose_source(service: RestoreService, at: datetime | None) -> RebuildSourc
     if not ends:
         what = Text("no repository has a backup of this database", "没有备份库存有该数据库的备份")
         raise OutsideFailed(what, code="rebuild-backup-missing", where=service.name)
-    backups = service.list_backups()
-    host = max(ends, key=lambda one: (bool(backups[one]), ends[one]["segment"]))
-    end, head = ends[host], WalHead(ends[host]["segment"], ends[host]["forks"])
-    backup = choose_backup(host, backups[host], at or datetime.now(UTC), head)
-    return RebuildSource(host, backup, head, end["system"], datetime.fromtimestamp(end["archived"], UTC), at)
+    backups = list_backups(service)
+    host = max(ends, key=lambda one: (bool(backups[one]), ends[one].segment))
+    return RebuildSource(host, choose_backup(host, backups[host], at or datetime.now(UTC), ends[host]), ends[host], at)
 
 
-def _inspect_hosts(service: RestoreService) -> dict[str, Any]:
+def _inspect_hosts(service: RestoreService) -> dict[str, MemberState]:
     """Return each host's data and PostgreSQL status. Raises GateRefused if any host is unreachable."""
-    return _call_on_all_hosts(_list_hosts(service), lambda host: _run_restore_tool(service, host, "look"), GateRefused)
+    return _call_on_all_hosts(_list_hosts(service), lambda host: service.hosts.call(host, InspectMember()), GateRefused)
 
 
-def _has_data(service: RestoreService, source: RebuildSource, results: Mapping[str, Any]) -> bool:
+def _has_data(service: RestoreService, source: RebuildSource, results: Mapping[str, MemberState]) -> bool:
     """Return whether any host has data. Raises GateRefused if a member of the backed-up cluster is still running."""
-    if running := [host for host, result in results.items() if result["running"] == source.system]:
+    if running := [host for host, result in results.items() if result.running == source.head.system]:
         raise GateRefused(
             Text(
                 "a member of the cluster is still running and may have newer data",
@@ -179,23 +194,22 @@ def _has_data(service: RestoreService, source: RebuildSource, results: Mapping[s
             code="rebuild-member-running",
             where=", ".join(running),
             fix=Text(
-                f"run `govcloud recover {service.path}`, or restore with --at TIME --put-back; "
+                f"run `govcloud recover {service.deployed.path}`, or restore with --at TIME --put-back; "
                 "if that member is damaged, run `systemctl stop patroni` on it first",
-                f"请执行 `govcloud recover {service.path}`，或用 --at 时刻 --put-back 恢复；"
+                f"请执行 `govcloud recover {service.deployed.path}`，或用 --at 时刻 --put-back 恢复；"
                 "若该节点已损坏，请先在其上执行 `systemctl stop patroni`",
             ),
         )
-    return any(result["has_data"] for result in results.values())
+    return any(result.has_data for result in results.values())
 
 
-def _require_space(source: RebuildSource, replicas: Mapping[str, Any]) -> None:
+def _require_space(source: RebuildSource, replicas: Mapping[str, MemberState]) -> None:
     """Raise GateRefused unless each replica has disk space for a new copy of the database next to its old data.
 
     The future primary checks its own space, because it may already hold a restored copy from an earlier attempt.
     """
     need = source.backup.size * 6 // 5 + SPARE_BYTES
-    # Hosts that were last deployed by an earlier release do not report their free space.
-    if short := {host: state["free"] >> 20 for host, state in replicas.items() if state.get("free", need) < need}:
+    if short := {host: state.free >> 20 for host, state in replicas.items() if state.free < need}:
         least = min(short.values())
         raise GateRefused(
             Text(
@@ -213,39 +227,37 @@ def _require_space(source: RebuildSource, replicas: Mapping[str, Any]) -> None:
 
 def _restore_backup(service: RestoreService, host: str, source: RebuildSource) -> str:
     """Restore the backup next to a host's existing data; return the time of the last replayed transaction."""
-    request = asdict(source.backup) | {
-        "repository": source.repository,
-        "stanzas": sorted(service.stanzas[source.repository], key=lambda name: name != source.backup.stanza),
-        "segment": source.head.segment,
-        "at": source.at.isoformat(" ") if source.at else "",
-        "target_timeline": choose_target_timeline(source.backup, source.head),
-    }
+    order = ReplayOrder(
+        **vars(source.backup),
+        stanzas=sorted(list_stanzas(service)[source.repository], key=lambda name: name != source.backup.stanza),
+        at=source.at.isoformat(" ") if source.at else "",
+        segment=source.head.segment,
+        target_timeline=choose_target_timeline(source.backup, source.head),
+    )
     service.note(describe_progress(host, RESTORING, "", 0))
-    with show_progress(service.note, host, RESTORING, lambda: _run_restore_tool(service, host, "progress")):
-        last = _run_restore_tool(service, host, "unpack", json.dumps(request), seconds=LONG_TASK_TIMEOUT_S)[
-            "last_transaction"
-        ]
+    with show_progress(service.note, host, RESTORING, lambda: service.hosts.call(host, ReadRebuildProgress())):
+        last = service.hosts.call(host, UnpackBackup(source.repository, order), UNPACK_SECONDS)
     return (datetime.fromisoformat(last) if last else datetime.fromtimestamp(source.backup.ended, UTC)).isoformat()
 
 
 def _replace_cluster_data(service: RestoreService, source: RebuildSource, kept: list[str]) -> None:
     """Stop every member, move its data aside, and start the restored data as the primary."""
-    hosts, fleet = _list_hosts(service), service.fleet
+    hosts, fleet = _list_hosts(service), service.deployed.fleet
     run, stamp = service.hosts.run, f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
     service.note(Text("stopping all cluster members; their data is kept", "正在停止所有节点；其数据将保留"))
     _call_on_all_hosts(hosts, lambda host: run(host, ("sh", "-c", STOP_SCRIPT), STOP_SECONDS))
     for host in hosts:
-        kept += (f"{host}:{folder}" for folder in _run_restore_tool(service, host, "set_aside", stamp))
+        kept += (f"{host}:{folder}" for folder in service.hosts.call(host, SetDataAside(stamp)))
     for host in {fleet.get_host(host).patroni.scope: host for host in hosts}.values():
         patroni = fleet.get_host(host).patroni
-        system = "" if patroni.is_dr_standby else source.system
-        _run_restore_tool(service, host, "reset_store", system, *(member.address for member in patroni.etcd_members))
-    _run_restore_tool(service, hosts[0], "install")
+        system = "" if patroni.is_dr_standby else source.head.system
+        service.hosts.call(host, ResetClusterKeys(system, [member.address for member in patroni.etcd_members]))
+    service.hosts.call(hosts[0], InstallCopy())
     service.note(Text(f"{hosts[0]}: starting as primary", f"{hosts[0]}：正在启动为主库"))
     for proxy in fleet.running(Component.PROXY):
         if service.name in proxy.proxy.services:  # The proxy's other databases may have their primary at the DR site.
             alone = len(proxy.proxy.services) > 1
-            run(proxy.name, build_route_command(service.name, ClusterSide.CITY, alone=alone), QUERY_TIMEOUT_S)
+            run(proxy.name, build_route_command(service.name, ClusterSide.CITY, alone=alone), CALL_TIMEOUT_S)
     run(hosts[0], ("sh", "-c", START_SCRIPT), STOP_SECONDS)
     run(hosts[0], (f"{TOOLS_DIR}/patroni_node.py", "settle", f"--wait={START_SECONDS}"), 2 * START_SECONDS)
 
@@ -258,7 +270,7 @@ def _wait_for_replicas(service: RestoreService, hosts: list[str]) -> None:
     began = advanced = time.monotonic()
     before: dict[str, str] = {}
     shown = -1.0
-    while hosts := [host for host in hosts if not _run_restore_tool(service, host, "look")["in_order"]]:
+    while hosts := [host for host in hosts if not service.hosts.call(host, InspectMember()).is_healthy]:
         progress, now = {host: _read_replica_progress(service, host) for host in hosts}, time.monotonic()
         if progress != before:
             before, advanced = progress, now
@@ -281,24 +293,20 @@ def _wait_for_replicas(service: RestoreService, hosts: list[str]) -> None:
 
 def _read_replica_progress(service: RestoreService, host: str) -> str:
     try:
-        return str(_run_restore_tool(service, host, "progress"))
+        return service.hosts.call(host, ReadRebuildProgress())
     except OutsideFailed:
         return ""
 
 
 def _list_hosts(service: RestoreService) -> list[str]:
     """Return the service's hosts, those at the active sites first."""
-    names = (host.name for host in service.inventory.registry.of_service(service.name))
-    return sorted(names, key=lambda name: service.fleet.get_host(name).patroni.is_dr_standby)
-
-
-def _run_restore_tool(service: RestoreService, host: str, *argv: str, seconds: float = QUERY_TIMEOUT_S) -> Any:
-    return service.run_json_command(host, (f"{TOOLS_DIR}/patroni_restore.py", *argv), seconds)
+    names = (host.name for host in service.deployed.registry.of_service(service.name))
+    return sorted(names, key=lambda name: service.deployed.fleet.get_host(name).patroni.is_dr_standby)
 
 
 def _call_on_all_hosts(
-    hosts: Iterable[str], do: Callable[[str], Any], failure: type[GateRefused | OutsideFailed] = OutsideFailed
-) -> dict[str, Any]:
+    hosts: Iterable[str], do: Callable[[str], Result], failure: type[GateRefused | OutsideFailed] = OutsideFailed
+) -> dict[str, Result]:
     """Call `do` for all hosts in parallel and return the results. Raises `failure` if any call fails."""
     results = call_parallel({host: partial(do, host) for host in hosts}, STOP_SECONDS + 1)
     for host, result in results.items():
@@ -309,4 +317,4 @@ def _call_on_all_hosts(
                 "重建时必须能连到该数据库的每台主机，否则旧副本可能恢复运行：请启动或重新部署该主机",
             )
             raise failure(result.reason, code="rebuild-host-unavailable", where=host, fix=fix)
-    return results
+    return {host: result for host, result in results.items() if not isinstance(result, Unknown)}

@@ -12,12 +12,15 @@ from operations.restore.files import FileTool, list_service_accounts
 from operations.restore.lock import stop_for_real_restore
 from operations.restore.report import RestoreReport, record_restore_run
 from operations.restore.service import RestoreService
+from playbooks.host.object_store.restore_calls import (
+    RehearseFiles,
+)
 from topology.derived.history import list_history_limits
 
 
 def rehearse_restore(service: RestoreService) -> RestoreReport:
     """Checksum each database now, restore it to that moment from every repository, and verify the checksums."""
-    with record_restore_run(service, "rehearsal") as report, stop_for_real_restore(service.home, service.name):
+    with record_restore_run(service, "rehearsal") as report, stop_for_real_restore(service.deployed.home, service.name):
         RESTORE_ENGINES[service.kind].rehearse_databases(service, report)
         _verify_files(service, report)
         if mismatched := [
@@ -34,14 +37,14 @@ def rehearse_restore(service: RestoreService) -> RestoreReport:
                 code="rehearsal-nothing-compared",
                 where=service.name,
             )
-    monitors = (host.name for host in service.inventory.registry.of_kind("monitoring"))
-    publish_metrics(service.home, service.hosts, monitors, service.note)
+    monitors = (host.name for host in service.deployed.registry.of_kind("monitoring"))
+    publish_metrics(service.deployed.home, service.hosts, monitors, service.note)
     return report
 
 
 def _verify_files(service: RestoreService, report: RestoreReport) -> None:
     """Test, at every site, the history of the applications that use this service or that have no database at all."""
-    tool, registry = FileTool(service), service.inventory.registry
+    tool, registry = FileTool(service), service.deployed.registry
     for account in list_service_accounts(service.cloud, service.name):
         if not list_history_limits(service.cloud, account.store)[account.name].gb:
             continue
@@ -50,6 +53,7 @@ def _verify_files(service: RestoreService, report: RestoreReport) -> None:
         )
         for host in {host.site: host.name for host in hosts}.values():
             try:
-                report.record_files(account, datetime.now(UTC), tool.run_on(host, account, "rehearse"))
+                now, result = datetime.now(UTC), tool.run_on(host, account, RehearseFiles(account.name))
+                report.record_files(account, host, now, result)
             except GovcloudError as error:
                 report.record_error(error)

@@ -30,6 +30,7 @@ from operations.restore.files import FileAccount
 from operations.restore.lock import hold_restore_lock
 from operations.restore.plan import TableComparison
 from operations.restore.service import RestoreService
+from playbooks.host.object_store.restore_replies import FileComparison
 from stacks.store.sharing import hold_shared_state_for_recovery, try_pull_state
 
 
@@ -127,13 +128,13 @@ class RestoreReport:
         self.approval = agreement.document()
         self.journal.append(EventKind.APPROVAL, "second-person", **self.approval)
 
-    def record_files(self, account: FileAccount, at: datetime, result: Mapping[str, Any]) -> None:
+    def record_files(self, account: FileAccount, host: str, at: datetime, result: FileComparison) -> None:
         """Record how a bucket or folder compares with the live one. File names may be personal, so none is saved."""
-        counts = {key: result.get(key, 0) for key in ("same", "changed", "missing", "new", "bytes")}
-        facts = {"application": account.application, "need": account.need, "host": result["host"]}
+        counts = {key: getattr(result, key) for key in ("same", "changed", "missing", "new", "bytes")}
+        facts = {"application": account.application, "need": account.need, "host": host}
         self.files.append({**facts, "at": at.isoformat(), **counts})
         self.examples |= {
-            f"{account.need}/{path.removeprefix('data/')}": state for path, state in result["examples"].items()
+            f"{account.need}/{path.removeprefix('data/')}": state for path, state in result.examples.items()
         }
 
     def record_error(self, error: GovcloudError) -> None:
@@ -168,15 +169,17 @@ def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreRe
 
     Only this service's restore lock is held, so that a long restore cannot block a failover.
     """
-    home, began = service.home, time.monotonic()
+    home, began = service.deployed.home, time.monotonic()
     try_pull_state(home, service.note)
     folder, run = home.folder / RESTORES_FOLDER, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
     facts["time_zone"] = name_time_zone(service.cloud.time_zone)
-    heads = load_journal_replicas(service.path, service.inventory.registry, service.note).heads_only()
+    heads = load_journal_replicas(service.deployed.path, service.deployed.registry, service.note).heads_only()
     with (
         hold_restore_lock(home, service.name, service.note, is_test=kind == "rehearsal"),
-        Journal.begin(folder / run, run, {**facts, "topology_sha256": service.digest}, targets=heads) as journal,
+        Journal.begin(
+            folder / run, run, {**facts, "topology_sha256": service.deployed.digest}, targets=heads
+        ) as journal,
     ):
         report = RestoreReport(journal)
         try:

@@ -30,7 +30,7 @@ def run_restore(
             record_plan(service, report, compared.digest, purpose, request.at)
         finally:
             show(report)
-        marker = RestoreMarker(service.home, service.name, request.database, request.table)
+        marker = RestoreMarker(service.deployed.home, service.name, request.database, request.table)
         if request.put_back and report.changes:
             approve_changes(service, request, report)
             confirm()

@@ -5,11 +5,10 @@ govcloud keeps renewing a lease on the instance; the host removes the instance w
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from hashlib import sha256
 from threading import Event, Thread
@@ -18,10 +17,20 @@ from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.interrupts import allow_interrupts
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
-from operations.restore.plan import BaseBackup, WalHead, find_backup_before
+from operations.restore.plan import find_backup_before
+from operations.restore.postgresql_hosts import (
+    list_stanzas,
+)
 from operations.restore.progress import ProgressPrinter
-from operations.restore.service import QUERY_TIMEOUT_S, RestoreService
+from operations.restore.service import RestoreService
 from operations.restore.target_time import format_utc
+from playbooks.controller.connections import CALL_TIMEOUT_S
+from playbooks.host.backup.restore_scratch import AdvanceScratch, PrepareScratch, RenewScratch
+from playbooks.host.backup.restore_types import (
+    BaseBackup,
+    ReplayOrder,
+    WalHead,
+)
 
 LEASE_SECONDS, RENEW_SECONDS = 60, 10
 KEEP_SECONDS = 4 * 3600
@@ -63,22 +72,23 @@ def open_scratch_copy(
     """
     latest = at or datetime.now(UTC)
     backup = choose_backup(host, backups, latest, head)
-    request = asdict(backup) | {
-        "at": at.isoformat(" ") if at else "",
-        "stanzas": service.stanzas[host],
-        "segment": head.segment if head else "",
-        "target_timeline": choose_target_timeline(backup, head),
-        "pauses": pauses,
-        "database": database,
-    }
+    order = ReplayOrder(
+        **vars(backup),
+        stanzas=list_stanzas(service)[host],
+        at=at.isoformat(" ") if at else "",
+        segment=head.segment if head else "",
+        target_timeline=choose_target_timeline(backup, head),
+        pauses=pauses,
+        database=database,
+    )
     name = sha256(f"{service.name} {latest.isoformat()}{database}".encode()).hexdigest()[:12]
     unit, ended, ready = f"govcloud-scratch@{name}", Event(), False
     renewing = Thread(target=_keep_renewing_lease, args=(service, host, name, ended), daemon=True)
     try:
         with allow_interrupts(0):
-            socket = service.run_tool(host, "scratch", "prepare", name, json.dumps(request))
-            service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS))
-            service.hosts.run(host, ("systemctl", "start", unit), QUERY_TIMEOUT_S)
+            socket = service.hosts.call(host, PrepareScratch(name, order))
+            service.hosts.call(host, RenewScratch(name, LEASE_SECONDS))
+            service.hosts.run(host, ("systemctl", "start", unit), CALL_TIMEOUT_S)
         _wait_until_ready(service, host, name)
         renewing.start()
         ready = True
@@ -88,14 +98,14 @@ def open_scratch_copy(
         with allow_interrupts(0), suppress(OutsideFailed):  # if unreachable, the host cleans up when the lease expires
             if ready and keep:
                 renewing.join()
-                service.run_tool(host, "scratch", "renew", name, str(KEEP_SECONDS))
+                service.hosts.call(host, RenewScratch(name, KEEP_SECONDS))
             else:
                 service.hosts.run(host, ("systemctl", "stop", unit), REMOVAL_SECONDS)
 
 
 def advance_scratch_copy(service: RestoreService, scratch: ScratchCopy, at: datetime) -> None:
     """Replay the WAL of a paused temporary instance up to a later time. Raises OutsideFailed."""
-    service.run_tool(scratch.host, "scratch", "advance", scratch.name, at.isoformat(" "))
+    service.hosts.call(scratch.host, AdvanceScratch(scratch.name, at.isoformat(" ")))
     _wait_until_ready(service, scratch.host, scratch.name)
 
 
@@ -121,10 +131,10 @@ def choose_backup(host: str, backups: list[BaseBackup] | Unknown, at: datetime, 
 
 
 def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
-    printer, began = ProgressPrinter(service.note, host), time.monotonic()
-    while (state := service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS)))["phase"] != "ready":
-        if state["phase"] == "failed":
-            why = state["error"]
+    show, began = ProgressPrinter(service.note, host, PHASE_LABELS), time.monotonic()
+    while (state := service.hosts.call(host, RenewScratch(name, LEASE_SECONDS))).phase != "ready":
+        if state.phase == "failed":
+            why = state.detail
             raise OutsideFailed(
                 Text(f"the restore failed: {why}", f"恢复失败：{why}"),
                 code="scratch-restore-failed",
@@ -134,13 +144,11 @@ def _wait_until_ready(service: RestoreService, host: str, name: str) -> None:
                     "若重放提前结束，请选择早于其最后一个已完成事务的 --at",
                 ),
             )
-        printer.show(
-            PHASE_LABELS[state["phase"]], state.get("done", 0), state.get("total", 0), state.get("progress", "")
-        )
+        show(state)
         time.sleep(min(5, 0.5 + (time.monotonic() - began) / 30))
 
 
 def _keep_renewing_lease(service: RestoreService, host: str, name: str, ended: Event) -> None:
     while not ended.wait(RENEW_SECONDS):
         with suppress(OutsideFailed):
-            service.run_tool(host, "scratch", "renew", name, str(LEASE_SECONDS))
+            service.hosts.call(host, RenewScratch(name, LEASE_SECONDS))

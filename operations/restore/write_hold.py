@@ -8,16 +8,14 @@ from __future__ import annotations
 from contextlib import ExitStack
 from functools import partial
 
-from govcloud.errors import GateRefused, OutsideFailed
+from govcloud.errors import GateRefused
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
-from operations.restore.host_program import start_process
-from operations.restore.host_step import HostStep
-from operations.restore.progress import ProgressPrinter
 from operations.restore.service import RestoreService
+from playbooks.controller.calls import RunningCall
+from playbooks.host.applications.data_calls import HoldProgram
 from topology.derived.applications import find_application
 
-COMMAND = ("/usr/local/sbin/govcloud-application", "hold")
 TIMEOUT_S = 900.0
 """Only detects a hang, because each host limits its own waits."""
 NOT_MANAGED = Text(
@@ -29,7 +27,7 @@ NOT_MANAGED = Text(
 def list_program_hosts(service: RestoreService) -> list[str]:
     """Return the hosts on which govcloud runs the application's program; none unless it is a managed application."""
     application = find_application(service.cloud, service.name)
-    hosts = service.inventory.registry.of_service(application.name) if application and application.is_managed else ()
+    hosts = service.deployed.registry.of_service(application.name) if application and application.is_managed else ()
     return [host.name for host in hosts]
 
 
@@ -39,20 +37,18 @@ class WriteHold(ExitStack):
     def __init__(self, service: RestoreService) -> None:
         super().__init__()
         self._service = service
-        self._steps: dict[str, HostStep] = {}
+        self._calls: dict[str, RunningCall[HoldProgram]] = {}
 
     def begin(self) -> None:
         """Stop the program, unless that was done before. Raises GateRefused if it still runs on a host that answers."""
         service = self._service
-        if self._steps or not (hosts := list_program_hosts(service)):
+        if self._calls or not (hosts := list_program_hosts(service)):
             return
         service.note(
             Text(f"{service.name}: stopping the program for the swap", f"{service.name}：正在为替换数据停止程序")
         )
         for host in hosts:
-            process = self.enter_context(start_process(service.build_ssh_command(host, *COMMAND)))
-            self._steps[host] = HostStep(process, ProgressPrinter(service.note, host))
-            self.callback(self._steps[host].stop)
+            self._calls[host] = self.enter_context(service.hosts.start(host, HoldProgram()))
         results = call_parallel({host: partial(self._wait_for_stop, host) for host in hosts}, TIMEOUT_S)
         for host, result in results.items():
             if result is not True:
@@ -60,7 +56,7 @@ class WriteHold(ExitStack):
 
     def end(self) -> None:
         """Let the program start, and wait until it serves again."""
-        results = call_parallel({host: partial(_release, step) for host, step in self._steps.items()}, TIMEOUT_S)
+        results = call_parallel({host: call.resume for host, call in self._calls.items()}, TIMEOUT_S)
         for host, result in results.items():
             if isinstance(result, Unknown):
                 self._service.note(
@@ -79,16 +75,11 @@ class WriteHold(ExitStack):
 
     def _wait_for_stop(self, host: str) -> bool:
         try:
-            return bool(self._steps[host].receive())
+            return self._calls[host].wait_for_pause()
         except NoAnswer:  # a restore must work after the loss of a site; `end` names the host
-            return True
-
-
-def _release(step: HostStep) -> bool:
-    if step.process.poll() is not None:
-        raise OutsideFailed(Text("the hold ended early", "暂停提前结束"), code="host-command-failed")
-    step.send("release")
-    return bool(step.receive())
+            if self._calls[host].is_unreachable:
+                return True
+            raise
 
 
 def _build_refusal(host: str, result: object) -> GateRefused:

@@ -1,4 +1,4 @@
-"""Runs commands on hosts as root over SSH, with one persistent connection per host that is opened in advance."""
+"""The SSH connections to a cloud's hosts. Commands and short calls share one for each host; a long call has its own."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import json
 import subprocess
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import cache
 from math import inf
 from pathlib import Path
 from queue import Empty, SimpleQueue
-from shlex import quote
+from shlex import join, quote
 from threading import Event, Lock, Thread
 from typing import Any
 
@@ -21,10 +21,26 @@ from govcloud.text import Text
 from inventories.ansible import SshTarget
 from inventories.jumps import ssh_environment
 from inventories.loading import LoadedInventory
+from playbooks.controller.calls import (
+    MAX_MESSAGE_BYTES,
+    ProgressCallback,
+    Request,
+    RunningCall,
+    build_call_command,
+    build_timeout_error,
+    decode_reply,
+    encode_call,
+    start_call,
+)
+from playbooks.controller.host_package import read_needed_sources
 from playbooks.controller.readiness import ssh_command
+from playbooks.host.calls import Call, Reply
 
 KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
 """SSH options that close a connection after 6 s of silence. Pending commands then fail, and the next one reconnects."""
+LONG_CALL_OPTIONS = ("-C", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=6")
+"""Hours of work must outlast a short outage, and a dump is worth compressing."""
+CALL_TIMEOUT_S = 20.0
 GRACE_S = 0.5
 """Extra time after a command's deadline for the host's timeout response to arrive."""
 RECONNECT_DELAY_S = 1.0
@@ -33,8 +49,6 @@ LOGIN_TIMEOUT_S, SLOW_HOST_FACTOR, POLL_INTERVAL_S = 8.0, 5.0, 0.02
 FIRST_LOGIN_TIMEOUT_S = 40.0
 """The wait while no login has succeeded, since a run without SSH cannot fence. ssh gives up on silent hosts earlier."""
 MAX_ERROR_CHARACTERS = 800
-MAX_RESPONSE_BYTES = 64 << 20
-"""Longer responses are dropped, so that a department's host cannot exhaust the controller's memory."""
 _LOGIN_FAILED = Text("SSH login did not succeed", "SSH 登录未成功")
 
 
@@ -73,7 +87,7 @@ class SshConnection:
             )
         response = self._send_request(argv, stdin, until)
         if response is None or response["code"] is None:
-            raise self._build_timeout_error(seconds)
+            raise build_timeout_error(self._host, seconds)
         if response["code"]:
             output = (response["err"] or response["out"]).strip()[-MAX_ERROR_CHARACTERS:]
             raise OutsideFailed(
@@ -137,11 +151,11 @@ class SshConnection:
         with suppress(OSError), self._ssh as ssh:  # A request may still be buffered when the connection closes.
             assert ssh.stdout
             assert ssh.stderr
-            while line := ssh.stdout.readline(MAX_RESPONSE_BYTES):
+            while line := ssh.stdout.readline(MAX_MESSAGE_BYTES):
                 # Skip whatever is not a response, such as a login banner from the host's shell.
                 with suppress(ValueError, TypeError, KeyError, RecursionError):
                     self._deliver_response(json.loads(line))
-            output = ssh.stderr.read(MAX_RESPONSE_BYTES).decode(errors="replace").strip()
+            output = ssh.stderr.read(MAX_MESSAGE_BYTES).decode(errors="replace").strip()
         with self._lock:
             self._reason = output.splitlines()[-1] if output else "the connection ended"
             self.ended_s = time.monotonic()
@@ -157,13 +171,6 @@ class SshConnection:
         elif waiting := self._waiting.pop(response["id"], None):
             waiting.put(response)
 
-    def _build_timeout_error(self, seconds: float) -> NoAnswer:
-        host = self._host
-        return NoAnswer(
-            Text(f"{host}: no answer within {seconds:g} s", f"{host}：{seconds:g} 秒内没有应答"),
-            code="host-command-timeout",
-        )
-
     def _build_closed_error(self) -> NoAnswer:
         return NoAnswer(
             Text(f"{self._host}: {self._reason}", f"{self._host}：{self._reason}"), code="ssh-connection-closed"
@@ -171,7 +178,7 @@ class SshConnection:
 
 
 class HostConnections:
-    """Runs commands on a cloud's hosts over SSH. `targets` maps each host to its address and SSH settings."""
+    """Runs commands and calls on a cloud's hosts. `targets` maps each host to its address and SSH settings."""
 
     def __init__(self, targets: Mapping[str, tuple[str, SshTarget]]) -> None:
         self._targets = targets
@@ -195,6 +202,31 @@ class HostConnections:
         """Return a command's output. Raises NoAnswer if it did not start or finish, OutsideFailed if it failed."""
         return self._get_connection(host).run(argv, seconds, stdin)
 
+    def call(self, host: str, call: Call[Reply], seconds: float = CALL_TIMEOUT_S) -> Reply:
+        """Return the reply to a short call. It is never interrupted: after `seconds`, only the wait for it ends."""
+        order = encode_call(call, self._read_sources(call), is_supervised=False)
+        try:
+            output = self.run(host, self._build_call_command(call), seconds, order.decode())
+        except NoAnswer:
+            raise
+        except OutsideFailed as error:  # the process was killed, or did not start
+            raise NoAnswer(Text(error.say("en"), error.say("zh")), code=error.code) from error
+        return decode_reply(host, call, output)
+
+    def start(
+        self, host: str, call: Request, show: ProgressCallback | None = None, chunks: Iterable[bytes] = ()
+    ) -> AbstractContextManager[RunningCall[Request]]:
+        """Start a long call with `chunks` as its input. It is interrupted when the block or this process ends."""
+        order = encode_call(call, self._read_sources(call), is_supervised=True)
+        return start_call(host, self._build_login(host, self._build_call_command(call)), call, order, show, chunks)
+
+    def perform(
+        self, host: str, call: Call[Reply], show: ProgressCallback | None = None, chunks: Iterable[bytes] = ()
+    ) -> Reply:
+        """Return the reply to a long call."""
+        with self.start(host, call, show, chunks) as running:
+            return running.wait()
+
     def list_login_failures(self) -> dict[str, Text]:
         """Return, by host, why its SSH connection has failed or is not established yet."""
         with self._lock:
@@ -205,6 +237,17 @@ class HostConnections:
         with self._lock:
             for connection in self._connections.values():
                 connection.close()
+
+    def _read_sources(self, call: Call[Any]) -> Mapping[str, str]:
+        return read_needed_sources(type(call).__module__)
+
+    def _build_call_command(self, call: Call[Any]) -> Sequence[str]:
+        return build_call_command(call)
+
+    def _build_login(self, host: str, argv: Sequence[str]) -> Sequence[str]:
+        address, target = self._targets[host]
+        first, *rest = ssh_command(address, target, join(target.add_sudo(*argv)))
+        return (first, *LONG_CALL_OPTIONS, *rest)
 
     def _get_connection(self, host: str) -> SshConnection:
         with self._lock:

@@ -1,6 +1,6 @@
 """Builds the host package from `playbooks/host`: its modules, a launcher for each program, and its version.
 
-Ansible's action plugins import this module, so it needs only the standard library.
+Ansible's action plugins import this module, so it needs no library but the standard one.
 """
 
 from __future__ import annotations
@@ -11,6 +11,8 @@ from functools import cache
 from graphlib import TopologicalSorter
 from hashlib import sha256
 from pathlib import Path
+
+from playbooks.host.calls import REVISION
 
 PACKAGE = "playbooks.host"
 ROOT = Path(__file__).resolve().parents[2]
@@ -28,7 +30,6 @@ PROGRAMS = {
     "failover_agent.py": (SYSTEM, "failover.agent"),
     "failover_stalls.py": (PATRONI, "failover.stalls"),
     "flow_agent.py": (PATRONI, "flows.agent"),
-    "flow_tool.py": (PATRONI, "flows.tool"),
     "gather_bundle.py": (SYSTEM, "setup.gather"),
     "govcloud-application": (f"{SYSTEM} -I", "applications.command"),
     "govcloud-mysql": (f"{SYSTEM} -I", "mysql.command"),
@@ -38,7 +39,6 @@ PROGRAMS = {
     "lease_agent.py": (SYSTEM, "failover.lease_agent"),
     "log_upkeep.py": (SYSTEM, "monitoring.log_upkeep"),
     "mysql_agent.py": (SYSTEM, "mysql.agent"),
-    "object_restore.py": (SWIFT, "object_store.restore"),
     "object_server.py": (SWIFT, "object_store.server"),
     "object_volume_watch.py": (SYSTEM, "object_store.volume_watch"),
     "patroni_boot.py": (SYSTEM, "database.patroni_boot"),
@@ -49,19 +49,14 @@ PROGRAMS = {
     "patroni_guard.py": (PATRONI, "database.patroni_guard"),
     "patroni_limits.py": (PATRONI, "database.patroni_limits"),
     "patroni_node.py": (SYSTEM, "database.patroni_node"),
-    "patroni_restore.py": (SYSTEM, "database.patroni_restore"),
     "patroni_rewind.py": (SYSTEM, "database.patroni_rewind"),
     "patroni_trial.py": (SYSTEM, "database.patroni_trial"),
     "redis_agent.py": (SYSTEM, "redis.agent"),
     "restore_check.py": (SYSTEM, "backup.restore_check"),
-    "restore_load.py": (SYSTEM, "backup.restore_load"),
-    "restore_migrate.py": (SYSTEM, "backup.restore_migrate"),
     "restore_scratch.py": (SYSTEM, "backup.restore_scratch"),
-    "restore_survey.py": (SYSTEM, "backup.restore_survey"),
-    "restore_tables.py": (SYSTEM, "backup.restore_tables"),
     "tenant_watch.py": (PATRONI, "database.tenant_watch"),
 }
-"""The interpreter and module of each program. Keep the names: the controller uses them on hosts of every release."""
+"""The interpreter and module of each program. Keep the names: units, runbooks and recovery use them."""
 LAUNCHER = """\
 #!{interpreter}
 # The code is in {path}. This digest covers it and all that it imports: {digest}
@@ -87,7 +82,7 @@ _IMPORT = re.compile(rf"^ *from ({re.escape(PACKAGE)}[\w.]*) import (\([^)]*\)|[
 def build_host_package() -> Mapping[str, str]:
     """Return the text of each file of the package by its relative path. Shell scripts become programs as they are."""
     folder = ROOT.joinpath(*PACKAGE.split("."))
-    files = {"playbooks/__init__.py": ""}
+    files = {"playbooks/__init__.py": "", "REVISION": f"{REVISION}\n"}
     files |= {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in sorted(folder.rglob("*.py"))}
     files |= {path.stem: path.read_text(encoding="utf-8") for path in sorted(folder.rglob("*.sh"))}
     for name, (interpreter, short_name) in PROGRAMS.items():
@@ -106,8 +101,13 @@ def read_host_package_version() -> str:
 
 def build_standalone_program(short_name: str) -> str:
     """Return Python source that loads a module and all that it imports, as `module`, on a host of any version."""
-    modules = list_needed_modules(f"{PACKAGE}.{short_name}")
-    return LOADER.format(sources=[(name, _read_module(name)) for name in modules])
+    return LOADER.format(sources=list(read_needed_sources(f"{PACKAGE}.{short_name}").items()))
+
+
+@cache
+def read_needed_sources(module: str) -> Mapping[str, str]:
+    """Return the source of each of `list_needed_modules`."""
+    return {name: _read_module(name) for name in list_needed_modules(module)}
 
 
 def list_needed_modules(module: str) -> list[str]:

@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from threading import Event, Thread
 from typing import Any
@@ -26,7 +26,7 @@ from govcloud.parallel import NoAnswer
 from govcloud.polling import wait_until
 from health.probes.application_agent import InstanceState, read_agent
 from health.probes.credentials import ProbeCredentials
-from health.probes.host_commands import create_host_runner
+from health.probes.host_commands import run_probe_command
 from health.probes.http_client import RequestTimeouts
 from health.probes.step_timeouts import WARM_UP_S
 from health.probes.transaction import Presence, TransactionProbe
@@ -40,6 +40,7 @@ from lab.hosts.lookup import find_machine
 from lab.injector import LabInjector
 from lab.layout import resolve_layout
 from lab.up import load_sites
+from playbooks.controller.connections import connect_hosts
 from tests.inventories.recorded import open_inventory
 from tests.lab.command import CommandResult, RunningCommand
 from tests.lab.serve.deployed_city import DeployedCity, deployed
@@ -175,7 +176,7 @@ class ApplicationCity:
         return seconds
 
     def create_probe(self, application: DeployedApplication) -> TransactionProbe:
-        runner = create_host_runner(self._open_inventory())
+        runner = partial(run_probe_command, connect_hosts(self._open_inventory()))
         return TransactionProbe(application, self.read_credentials(), runner, warm_up_s=WARM_UP_S)
 
     def write_record(self, name: str) -> None:

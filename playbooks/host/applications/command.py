@@ -88,32 +88,12 @@ def print_cache_key(settings: Settings) -> int:
     return 0
 
 
-def run_folder_command(settings: Settings, command: str, key: str) -> int:
-    """Mount a folder, or load files into a folder or bucket and print JSON lines: `progress`, `result` or `error`."""
-    from playbooks.host.applications import file_import, folders  # noqa: PLC0415 - see the module's docstring
+def mount_folder(settings: Settings, key: str) -> int:
+    from playbooks.host.applications import folders  # noqa: PLC0415 - see the module's docstring
 
     need = next(need for need in settings.needs if need.key == key)
-    if command == "mount":
-        url, keys = folders.build_store_url(need), (need.name, settings.secrets[key])
-        return folders.run_mount(Path(need.path), url, keys, settings.program.user, settings.instance.host)
-
-    def report(result: file_import.ImportResult, kind: str = "progress") -> None:
-        print(json.dumps({kind: vars(result)}), flush=True)
-
-    try:
-        entries = file_import.read_tar_stream(sys.stdin.buffer)
-        report(file_import.import_entries(folders.open_bucket(settings, need), entries, report), "result")
-    except InstallFailed as error:
-        print(json.dumps({"error": "not-stored", "detail": str(error).partition("] ")[2]}))
-    return 0
-
-
-def run_hold(paths: HostPaths) -> None:
-    from playbooks.host.applications.restore_hold import hold_program  # noqa: PLC0415 - see the module's docstring
-    from playbooks.host.backup.restore_supervision import open_channel  # noqa: PLC0415 - as above
-
-    with open_channel() as channel:
-        hold_program(paths, channel)
+    url, keys = folders.build_store_url(need), (need.name, settings.secrets[key])
+    return folders.run_mount(Path(need.path), url, keys, settings.program.user, settings.instance.host)
 
 
 def main() -> int:
@@ -123,10 +103,8 @@ def main() -> int:
         commands.add_parser(step, help="a step of `govcloud deploy`").add_argument("deployment")
     commands.add_parser("agent", help="supervise the program")
     commands.add_parser("fence", help="kill the program when the agent dies")
-    commands.add_parser("hold", help="keep the program stopped for `govcloud restore`")
     commands.add_parser("job", help="run a scheduled job (called by its systemd timer)").add_argument("name")
     commands.add_parser("mount", help="mount a folder (called by its systemd unit)").add_argument("need")
-    commands.add_parser("load", help="store the tar archive on stdin in a folder or bucket").add_argument("need")
     commands.add_parser("exec", help='run {"argv": [...], "timeout": SECONDS} from stdin as the program\'s user')
     commands.add_parser("cache", help='print the cached value for {"key": KEY, "timeout": SECONDS} from stdin')
     arguments, paths = parser.parse_args(), HostPaths()
@@ -141,14 +119,12 @@ def main() -> int:
         from playbooks.host.applications.agent import run_agent  # noqa: PLC0415 - see the module's docstring
 
         run_agent(load_settings(paths.active), paths)
-    elif arguments.command == "hold":
-        run_hold(paths)
     elif arguments.command == "fence":
         from playbooks.host.applications.fence import run_fence  # noqa: PLC0415 - see the module's docstring
 
         run_fence(load_settings(paths.active), paths)
-    elif arguments.command in {"mount", "load"}:
-        return run_folder_command(load_settings(paths.active), arguments.command, arguments.need)
+    elif arguments.command == "mount":
+        return mount_folder(load_settings(paths.active), arguments.need)
     else:
         return run_deployment_step(paths, arguments.command, arguments.deployment)
     return 0

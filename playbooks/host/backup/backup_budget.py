@@ -18,7 +18,8 @@ from typing import Any
 from playbooks.host.backup import backup_state
 from playbooks.host.backup.backup_archive import find_last_segment_before_gap, list_segments
 from playbooks.host.backup.backup_state import BUDGET, read_state, request_backup, write_state
-from playbooks.host.backup.restore_process import Failed, count_bytes, run
+from playbooks.host.backup.restore_process import count_bytes, run
+from playbooks.host.calls import Failed
 
 SETTINGS = Path(os.environ.get("PGBACKREST_CONFIG", "/etc/pgbackrest/pgbackrest.conf"))
 BUDGET_PERCENT = 75

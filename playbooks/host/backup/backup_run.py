@@ -21,7 +21,8 @@ from pathlib import Path
 from playbooks.host.backup import backup_state
 from playbooks.host.backup.backup_budget import Repository, enforce_budget, lock_budget
 from playbooks.host.backup.backup_state import clear_request, due_record_name, read_state, request_backup, write_state
-from playbooks.host.backup.restore_process import Failed, count_bytes, start
+from playbooks.host.backup.restore_process import count_bytes, start
+from playbooks.host.calls import Failed
 
 LOCKED, NO_PRIMARY, STOPPED = 50, 56, 62
 """Exit codes of pgBackRest."""

@@ -14,10 +14,12 @@ import secrets
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import Any
 
-from playbooks.host.backup.restore_process import Failed
 from playbooks.host.backup.restore_tables import KEPT, PSQL, Server, literal
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
+from playbooks.host.calls import Failed
 from playbooks.host.source_settings import RESULT_SETTINGS
 
 APPLICATION_COMMENT = "application role managed by govcloud"
@@ -127,23 +129,20 @@ def needs_superuser(server: Server, database: str, tables: Iterable[str] = ()) -
     return server.ask(f"SET jit = off; {NEEDS_SUPERUSER.format(tables=chosen)}", database) == "t"
 
 
-def find_loading_owner(server: Server, database: str, request: Mapping[str, Any]) -> tuple[str, str] | None:
-    """Return the OID and quoted name of the role with whose rights a request is loaded, or None for the superuser.
-
-    The request's `needs_superuser` describes the source. It never counts for an application's database.
-    """
+def find_loading_owner(server: Server, database: str, request: PutBack) -> tuple[str, str] | None:
+    """Return the OID and quoted name of the role with whose rights a request is loaded, or None for the superuser."""
     if found := find_application_owner(server, database):
         return found
-    if request.get("action") == "replace-rows":  # the rows meet the live definitions
-        is_privileged = needs_superuser(server, database, request["tables"])
+    if request.action == "replace-rows":  # the rows meet the live definitions
+        is_privileged = needs_superuser(server, database, request.tables)
     else:
-        is_privileged = request.get("needs_superuser", False)
+        is_privileged = request.needs_superuser
     oid, _, name = server.ask(UNPRIVILEGED_OWNER.format(literal(database))).partition("|")
     return (oid, name) if oid and not is_privileged else None
 
 
 @contextmanager
-def open_access(server: Server, database: str, request: Mapping[str, Any]) -> Iterator[DatabaseAccess]:
+def open_access(server: Server, database: str, request: PutBack) -> Iterator[DatabaseAccess]:
     """Yield the login for loading a request into a database: a temporary role, unless it takes the superuser."""
     settings = read_owner_settings(server, database)
     if (found := find_loading_owner(server, database, request)) is None:

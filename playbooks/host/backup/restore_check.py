@@ -17,7 +17,6 @@ from playbooks.host.backup.restore_locks import lock_out_writers, retry_locking
 from playbooks.host.backup.restore_process import (
     ENCRYPTION_CONFIG_DIR,
     RESTORE_PROCESSES,
-    Failed,
     count_bytes,
     measure_backends,
     run,
@@ -26,6 +25,7 @@ from playbooks.host.backup.restore_process import (
 from playbooks.host.backup.restore_reader import TableReader, build_reader
 from playbooks.host.backup.restore_replay import replay_wal
 from playbooks.host.backup.restore_tables import checksum_query, literal
+from playbooks.host.calls import Failed
 from playbooks.host.paths import ARCHIVE_QUEUE, PROGRAMS
 
 # Materialized views are left out: they cannot be locked, and their content is derived from the tables.

@@ -1,4 +1,4 @@
-"""Dumps a temporary restored copy of a database as SQL, for restore_load.py to load into the primary."""
+"""Dumps a temporary restored copy of a database as SQL, which the primary then loads."""
 
 from __future__ import annotations
 
@@ -16,9 +16,10 @@ from playbooks.host.backup.restore_objects import (
     select_objects,
     select_references,
 )
-from playbooks.host.backup.restore_process import Failed, run, start
+from playbooks.host.backup.restore_process import run, start
 from playbooks.host.backup.restore_rules import build_text_array
 from playbooks.host.backup.restore_tables import RELATIONS, SESSION, TABLES, Server, literal
+from playbooks.host.calls import Failed
 from playbooks.host.paths import PROGRAMS
 
 SAMPLE_ROWS, MIN_SAMPLE_PAGES = 100, 3
@@ -50,7 +51,7 @@ def list_dump_options(server: Server, database: str, *, with_sequences: bool = T
 
 
 def dump(socket: str, database: str, action: str, *tables: str) -> None:
-    """Dump a restored database, some tables, its large objects or sample rows as SQL to standard output, and exit.
+    """Dump a restored database, some tables, its large objects or sample rows as SQL to standard output.
 
     Of tables, only the rows are dumped. A sample takes, in place of tables, the share of the rows that it should have.
     The action `keep-rows` reads the live database.
@@ -59,7 +60,7 @@ def dump(socket: str, database: str, action: str, *tables: str) -> None:
     pg_dump = [str(PROGRAMS / "pg_dump"), *server.address(database), "--no-subscriptions", "--encoding=UTF8"]
     if action == "rehearse-sample":
         _dump_sample(server, database, pg_dump, float(tables[0]) if tables else 0)
-        sys.exit(0)
+        return
     reader = server.build_reader(database, is_copy=action != "keep-rows")
     references = [] if tables else [ALL_OBJECTS]
     chosen = f"{RELATIONS} AND c.oid = ANY ({build_text_array(tables)}::regclass[])"
@@ -72,7 +73,6 @@ def dump(socket: str, database: str, action: str, *tables: str) -> None:
         _forward_output([*pg_dump, *options])
     if references:
         _dump_objects(server, database, reader.preamble, references)
-    sys.exit(0)
 
 
 def _dump_objects(server: Server, database: str, preamble: str, references: Sequence[str]) -> None:
@@ -119,7 +119,7 @@ def _dump_sample(server: Server, database: str, pg_dump: Sequence[str], share: f
 
 
 def _forward_output(argv: Sequence[str], script: str = "") -> None:
-    """Run a program whose output goes to this script's standard output, and from there to restore_load.py.
+    """Run a program whose output goes to this script's standard output, and from there to the primary.
 
     The program has no timeout, because it must wait while the loader builds an index. It ends when the loader does.
     """

@@ -12,12 +12,10 @@ import re
 import resource
 import secrets
 import shutil
-import signal
-import sys
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from subprocess import DEVNULL, PIPE, Popen
@@ -31,19 +29,23 @@ from playbooks.host.backup.import_splitter import DumpObstacle
 from playbooks.host.backup.restore_access import build_verifier, find_application_owner, read_owner_settings
 from playbooks.host.backup.restore_load import (
     DROP_STAGING,
-    abort_on_signals,
     hold_load_lock,
     prepare_staging,
-    read_frames,
     swap_staging,
 )
-from playbooks.host.backup.restore_process import LOAD_SETTINGS, Failed, format_options, kill_on_stall
-from playbooks.host.backup.restore_scratch import definition, extensions
-from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server, literal
+from playbooks.host.backup.restore_process import LOAD_SETTINGS, format_options, kill_on_stall
+from playbooks.host.backup.restore_scratch import define_database
+from playbooks.host.backup.restore_tables import SESSION, STAGING, Server, literal
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    PutBack,
+)
+from playbooks.host.calls import Channel, Failed, PausingCall, Progress, read_input
 from playbooks.host.paths import PROGRAMS
 from playbooks.host.source_settings import LOCALE, DatabaseLocale
 
-CONFIRMATION_SECONDS = 3600
+UNCHANGED = "unchanged"
+"""The cause of a failure after the pause that has certainly changed nothing."""
 BLOCK_BYTES, PACE_BYTES, PROGRAM_MEMORY = 1 << 20, 32 << 20, 512 << 20
 RESERVE_PERCENT, MAX_RESERVE = 15, 4 << 30
 CLEAN_UP = f"{DROP_STAGING} DROP ROLE IF EXISTS {IMPORTER};"
@@ -128,71 +130,94 @@ class StagingSpace:
     server: Server
     folder: str
     limit: int
+    report: Callable[[Progress], None]
 
     def check(self) -> None:
-        """Print the database's size as progress. Raises DumpObstacle, or OSError if the controller is gone."""
+        """Report the database's size as progress. Raises DumpObstacle."""
         size, disk = int(self.server.ask(f"SELECT pg_database_size('{STAGING}')")), shutil.disk_usage(self.folder)
         if size > self.limit:
             raise DumpObstacle("size")
         if disk.free < min(MAX_RESERVE, disk.total * RESERVE_PERCENT // 100):
             raise DumpObstacle("space")
-        print(json.dumps({"progress": f"{size >> 20:,} MiB"}), flush=True)
+        self.report(Progress("staging", detail=f"{size >> 20:,} MiB"))
 
 
-def import_dump(socket: str = LIVE) -> dict[str, Any]:
-    """Read a request and a dump in frames, and print the trial's result. Swap if a line with a time stamp follows."""
-    abort_on_signals()
-    os.environ["PATH"] = os.pathsep.join((str(PROGRAMS), *os.get_exec_path()))  # Debian's psql wrapper starts slowly
-    # Python aborts at exit if a thread is still reading sys.stdin itself.
-    server, stream = Server(socket), os.fdopen(os.dup(sys.stdin.fileno()), "rb")
-    request = json.loads(next(frames := read_frames(stream)))
-    database = request["database"]
-    with hold_load_lock(socket):
-        try:
-            server.ask(CLEAN_UP)
-            script = _load_staging(server, request, frames)
-            if script.obstacles:
-                return {
-                    "error": "dump",
-                    "obstacles": [one.args for one in script.obstacles],
-                    "findings": script.findings,
-                }
-            overwrites = _compare_tables(server, database, script)
-            print(json.dumps({"result": script.findings, "overwrites": overwrites, "reads_target": True}), flush=True)
-            signal.alarm(CONFIRMATION_SECONDS)
-            stamp = stream.readline().decode()
-            signal.alarm(0)
-            if not stamp.endswith("\n"):
-                return {"error": "unchanged", "detail": "the load was not confirmed"}
-            if not overwrites and server.ask(LIST_TABLES, database):
-                return {"error": "unchanged", "detail": f"{database} is no longer empty"}
-            swap = {"database": database, "stamp": stamp.strip(), "overwrites": True, "keeps_leases": True}
-            return {"result": swap_staging(server, swap)}
-        except DumpObstacle as obstacle:
-            return {"error": "dump", "obstacles": [obstacle.args], "findings": {}}
-        finally:
-            with suppress(Failed):  # the next load cleans up first
+@dataclass(frozen=True)
+class DumpTrial:
+    """What a trial load found. Each obstacle has the arguments of a DumpObstacle; with any, no swap may follow."""
+
+    obstacles: list[tuple[str, int, str]]
+    findings: dict[str, list[str]]
+    overwrites: bool = False
+
+
+@dataclass(frozen=True)
+class ImportDump(PausingCall[DumpTrial, list[str]], PostgresCall[list[str]]):
+    """Tries the dump that is the call's input, and pauses. It then swaps, and replies where the old data is kept.
+
+    The staging database may grow to `limit` bytes. The other fields are those of ImportTarget and PutBack.
+    """
+
+    database: str
+    limit: int
+    stamp: str
+    offered: Sequence[str] = ()
+    declared_zone: str = ""
+    source_roles: Sequence[str] = ()
+
+    def run(self, channel: Channel, /) -> list[str]:
+        os.environ["PATH"] = os.pathsep.join((str(PROGRAMS), *os.get_exec_path()))  # Debian's wrapper starts slowly
+        server = Server()
+        with hold_load_lock(server.socket):
+            try:
                 server.ask(CLEAN_UP)
+                self.pause(channel, trial := self._try(server, channel))
+                if trial.obstacles:
+                    raise Failed("the dump has obstacles", UNCHANGED)
+                if not trial.overwrites and server.ask(LIST_TABLES, self.database):
+                    raise Failed(f"{self.database} is no longer empty", UNCHANGED)
+                return swap_staging(server, self.build_change())
+            finally:
+                with suppress(Failed):  # the next load cleans up first
+                    server.ask(CLEAN_UP)
+
+    def build_change(self) -> PutBack:
+        return PutBack(
+            "replace-database", self.database, {}, overwrites=True, room=0, stamp=self.stamp, keeps_leases=True
+        )
+
+    def _try(self, server: Server, channel: Channel) -> DumpTrial:
+        try:
+            script = _load_staging(server, self, channel)
+            if script.obstacles:
+                return DumpTrial([one.args for one in script.obstacles], script.findings)
+            overwrites = _compare_tables(server, self.database, script)
+        except DumpObstacle as obstacle:
+            return DumpTrial([obstacle.args], {})
+        return DumpTrial([], script.findings, overwrites)
 
 
-def _load_staging(server: Server, request: Mapping[str, Any], dump: Iterator[bytes]) -> ImportScript:
-    database, limit = request["database"], request["limit"]
+def _load_staging(server: Server, request: ImportDump, channel: Channel) -> ImportScript:
+    database, limit, dump = request.database, request.limit, read_input()
     if (owner := find_application_owner(server, database)) is None:
         raise Failed(f"the application's database {database} does not exist: run `govcloud deploy`")
-    live = {"definition": definition(server.socket, database), "extensions": extensions(server.socket, database)}
-    with prepare_staging(server, live):
+    with prepare_staging(server, replace(request.build_change(), definition=define_database(server, database))):
         password = secrets.token_hex(24)
         creation = CREATE_IMPORTER.format(verifier=build_verifier(password)) + DESCRIBE_TARGET + COUNT_ROWS
         port, folder, usable, described, locale, *initial_rows = server.ask(creation, STAGING).splitlines()
         target = ImportTarget(
-            **json.loads(described), **request.get("target", {}), locale=DatabaseLocale(*locale.split("|"))
+            **json.loads(described),
+            locale=DatabaseLocale(*locale.split("|")),
+            offered=request.offered,
+            declared_zone=request.declared_zone,
+            source_roles=request.source_roles,
         )
         head = read_head(dump)
         is_archive, dump = head.startswith(b"PGDMP"), chain([head], dump)
         script = ImportScript(_convert_archive(dump, limit) if is_archive else dump, json.loads(usable), target)
         if is_archive:
             script.note("archive", "pg_restore --create --file=dump.sql FILE")
-        space, pieces = StagingSpace(server, folder, limit), script.adapt()
+        space, pieces = StagingSpace(server, folder, limit, channel.report), script.adapt()
         _run_script(space, {"PGPORT": port, "PGPASSWORD": password}, script, pieces)
         deque(pieces, 0)  # finds the obstacles after the first
         if script.obstacles:
@@ -266,16 +291,12 @@ def _start_program(argv: list[str], **options: Any) -> tuple[Popen[bytes], Calla
 def _convert_archive(dump: Iterator[bytes], limit: int) -> Iterator[bytes]:
     """Yield the script of a dump in the custom format. pg_restore connects to no server for that."""
     process, read_errors = _start_program([str(PROGRAMS / "pg_restore"), "--create", "--file=-"], stdout=PIPE)
-    failures: list[Failed] = []
 
     def feed() -> None:
         assert process.stdin
-        try:
-            with suppress(BrokenPipeError), process.stdin:
-                process.stdin.writelines(dump)
-            deque(dump, 0)
-        except Failed as failed:
-            failures.append(failed)
+        with suppress(BrokenPipeError), process.stdin:
+            process.stdin.writelines(dump)
+        deque(dump, 0)
 
     (feeder := Thread(target=feed, daemon=True)).start()
     assert process.stdout
@@ -284,12 +305,10 @@ def _convert_archive(dump: Iterator[bytes], limit: int) -> Iterator[bytes]:
             if (limit := limit - len(block)) < 0:
                 raise DumpObstacle("size")
             yield block
-        if process.wait() and not failures:
+        if process.wait():
             errors = read_errors().decode(errors="replace")[-300:]
             raise DumpObstacle("newer-archive" if "unsupported version" in errors else "archive", 0, errors)
         feeder.join()
-        if failures:
-            raise failures[0]
     finally:
         process.kill()
 
@@ -307,7 +326,7 @@ def _run_script(space: StagingSpace, login: Mapping[str, str], script: ImportScr
     def measure() -> object:
         try:
             space.check()
-        except (DumpObstacle, OSError) as stop:
+        except DumpObstacle as stop:
             stops.append(stop)
             psql.kill()
         return server.measure_work()

@@ -11,12 +11,17 @@ import struct
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
-from playbooks.host.backup.restore_process import Failed, run, start
+from playbooks.host.backup.restore_process import run, start
 from playbooks.host.backup.restore_scratch import pgbackrest
 from playbooks.host.backup.restore_tables import Server
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    WalHead,
+)
+from playbooks.host.calls import Channel, Failed
 from playbooks.host.paths import PROGRAMS
 from playbooks.host.wal_names import SEGMENT_BYTES, parse_lsn, parse_segment
 
@@ -45,7 +50,7 @@ def _shorten_path(path: str) -> str:
 class WalWindow:
     """Two consecutive segments of the archive in `folder`. All are named as timeline 1, to be read across failovers."""
 
-    def __init__(self, scratch: Path, folder: Path, head: Mapping[str, Any]) -> None:
+    def __init__(self, scratch: Path, folder: Path, head: WalHead) -> None:
         self._scratch, self._folder, self._head = scratch, folder, head
         self._stanzas = json.loads((scratch / "order").read_text())["stanzas"]
 
@@ -55,8 +60,8 @@ class WalWindow:
     def fetch(self, number: int) -> bool:
         """Fetch a segment in place of the one before its predecessor, and return whether the archive has it."""
         self.locate(max(0, number - 2)).unlink(missing_ok=True)
-        ended_later = (int(one) for one, end in self._head["forks"].items() if parse_lsn(end) // SEGMENT_BYTES > number)
-        name = _name_segment(min(ended_later, default=int(self._head["segment"][:8], 16)), number)
+        ended_later = (one for one, end in self._head.forks.items() if end // SEGMENT_BYTES > number)
+        name = _name_segment(min(ended_later, default=self._head.timeline), number)
         for stanza in self._stanzas:
             with suppress(Failed):
                 run([*pgbackrest(self._scratch, stanza), "archive-get", name, self.locate(number)])
@@ -86,7 +91,7 @@ class WalWindow:
 
     def scan(self, first: int) -> Iterator[str | None]:
         """Yield the records of each segment from a position on, or None for a segment that is missing."""
-        last = parse_segment(self._head["segment"])
+        last = parse_segment(self._head.segment)
         is_present = self.fetch(first // SEGMENT_BYTES)
         for number in range(first // SEGMENT_BYTES, last + 1):
             has_next = number < last and self.fetch(number + 1)
@@ -96,11 +101,27 @@ class WalWindow:
             is_present = has_next
 
 
-def find_issued(socket: str, head: Mapping[str, Any], files: Mapping[str, str]) -> dict[str, Any]:
-    """Return as `issued` the pairs of a name and a value that the sequences with these files, by name, have reached.
+@dataclass(frozen=True)
+class IssuedValues:
+    """The pairs of a sequence's name and a value that it reached. A gap in the WAL can make them incomplete."""
 
-    `head` is the end of the archive. `is_complete` is false if a part of the WAL that matters is missing.
-    """
+    values: list[tuple[str, int]]
+    is_complete: bool
+
+
+@dataclass(frozen=True)
+class FindIssuedValues(PostgresCall[IssuedValues]):
+    """Reads the WAL from the restored copy at `socket` up to `head`, for the sequences with these files, by name."""
+
+    socket: str
+    head: WalHead
+    files: Mapping[str, str]
+
+    def run(self, _: Channel, /) -> IssuedValues:
+        return _find_issued(self.socket, self.head, self.files)
+
+
+def _find_issued(socket: str, head: WalHead, files: Mapping[str, str]) -> IssuedValues:
     names = {_shorten_path(path): name for name, path in files.items()}
     first, is_complete = parse_lsn(Server(socket).ask("SELECT pg_last_wal_replay_lsn()")), True
     lowest, highest = dict[str, int](), dict[str, int]()
@@ -122,4 +143,4 @@ def find_issued(socket: str, head: Mapping[str, Any], files: Mapping[str, str]) 
             names = {file: name for file, name in names.items() if not gone & {file, file.partition("/")[0]}}
             if not names:
                 break
-    return {"issued": [*lowest.items(), *highest.items()], "is_complete": is_complete}
+    return IssuedValues([*lowest.items(), *highest.items()], is_complete)

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from playbooks.host.backup.restore_process import Failed, run
+from playbooks.host.backup.restore_process import run
 from playbooks.host.backup.restore_session import PsqlSession
 from playbooks.host.backup.restore_tables import IS_COORDINATION_TABLE, Server
+from playbooks.host.calls import Failed
 from playbooks.host.paths import PROGRAMS
 
 COORDINATION_TABLES = f"""

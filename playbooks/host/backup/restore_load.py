@@ -2,30 +2,26 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import shutil
-import signal
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from itertools import chain
 from pathlib import Path
-from typing import Any, BinaryIO
 
 from playbooks.host.backup.restore_access import DatabaseAccess, find_loading_owner, open_access
 from playbooks.host.backup.restore_leases import freeze_leases
-from playbooks.host.backup.restore_process import LOAD_SETTINGS, SET_TEXT_FORM, Failed, format_options, kill_on_stall
+from playbooks.host.backup.restore_process import LOAD_SETTINGS, SET_TEXT_FORM, format_options, kill_on_stall
 from playbooks.host.backup.restore_rules import RESUME_RULES, build_suspension, build_text_array
 from playbooks.host.backup.restore_sequences import build_advance, build_advance_past_rows, read_last_values
 from playbooks.host.backup.restore_session import open_session
 from playbooks.host.backup.restore_tables import (
     KEPT,
-    LIVE,
     PARALLEL_SCAN,
     SESSION,
     STAGING,
@@ -33,11 +29,15 @@ from playbooks.host.backup.restore_tables import (
     identifier,
     list_checksum_queries,
     literal,
-    run_subcommand,
 )
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    PutBack,
+    TableStats,
+)
+from playbooks.host.calls import Channel, Failed, read_input
 from playbooks.host.files import try_lock
 
-READ_TIMEOUT_S = 60
 HEADER_BYTES = 2048
 DROP_STAGING = f"DROP DATABASE IF EXISTS {STAGING} WITH (FORCE);\n"
 EMPTY_SEARCH_PATH = b"\nSELECT pg_catalog.set_config('search_path', '', false);\n"
@@ -79,23 +79,6 @@ FROM pg_extension WHERE extname = {name} \\gexec
 """
 
 
-def read_frames(stream: BinaryIO) -> Iterator[bytes]:
-    """Yield the chunks of a length-prefixed stream, in which a four-byte length precedes each chunk.
-
-    A length of zero marks the end; a stream that ends without it is incomplete.
-    """
-    while True:
-        signal.alarm(READ_TIMEOUT_S)
-        head = stream.read(4)
-        body = stream.read(int.from_bytes(head))
-        signal.alarm(0)
-        if len(head) < 4 or len(body) < int.from_bytes(head):
-            raise Failed("the transfer of the dump was cut short")
-        if not body:
-            return
-        yield body
-
-
 def adapt_header(dump: Iterator[bytes]) -> Iterator[bytes]:
     """Yield the chunks of a pg_dump script, with its initial SET statements adapted to this PostgreSQL server."""
     header = b""
@@ -113,7 +96,7 @@ def build_assertion(condition: str, otherwise: str) -> str:
     )
 
 
-def build_checksum_checks(tables: dict[str, Any]) -> str:
+def build_checksum_checks(tables: TableStats) -> str:
     # The query is not part of the assertion, because PL/pgSQL would not run it in parallel.
     return f"SET search_path = pg_catalog; {SET_TEXT_FORM}{PARALLEL_SCAN};\n" + "".join(
         f"{query} \\gset\nSET govcloud.result = :'result';\n"
@@ -125,13 +108,13 @@ def build_checksum_checks(tables: dict[str, Any]) -> str:
     )
 
 
-def run_in_transaction(server: Server, request: dict[str, Any], before: str, dump: Iterable[bytes], after: str) -> None:
+def run_in_transaction(server: Server, request: PutBack, before: str, dump: Iterable[bytes], after: str) -> None:
     """Run the SQL script `before`, the dump and a closing SQL script in one transaction of the request's database."""
     first, last = (
         f"{SESSION} SET array_nulls = on; BEGIN;\n{before}\n",
         f"\nSET lock_timeout = '10s';\n{after}\nCOMMIT;\n",
     )
-    with open_access(server, request["database"], request) as access:
+    with open_access(server, request.database, request) as access:
         feed_program(server, access, access.psql, chain([first.encode()], dump, [last.encode()]))
 
 
@@ -168,32 +151,32 @@ def build_kept_name(prefix: str, name: str) -> str:
     return f"{prefix}_{plain}"[:63]
 
 
-def load_tables(server: Server, request: dict[str, Any], before: str, dump: Iterable[bytes], checks: str) -> None:
+def load_tables(server: Server, request: PutBack, before: str, dump: Iterable[bytes], checks: str) -> None:
     """Load tables into the live database and verify them. Then update the sequences and views that depend on them."""
-    tables = request["tables"]
+    tables = request.tables
     filled = [name for name in tables if not tables[name]["partitioned"]]
-    before = f"{build_suspension(filled, [*tables, *request.get('ancestors', ())])}{before}"
+    before = f"{build_suspension(filled, [*tables, *request.ancestors])}{before}"
     after = (
         f"SET client_encoding = UTF8; {OWNER_SEARCH_PATH.decode()}{RESUME_RULES}{checks}"
-        + REFRESH_VIEWS.format(build_text_array(request.get("refreshed", ())))
+        + REFRESH_VIEWS.format(build_text_array(request.refreshed))
         + build_checksum_checks(tables)
-        + build_advance(request.get("issued", ()))
+        + build_advance(request.issued)
     )
     run_in_transaction(server, request, before, dump, after)
 
 
-def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+def replace_rows(server: Server, request: PutBack, dump: Iterable[bytes]) -> list[str]:
     """Replace the rows of live tables with the dump's rows.
 
     The tables are not re-created, so views, grants and foreign keys stay attached. Readers are not blocked, unless a
     table has a NOT VALID check.
     """
-    tables, kept = request["tables"], []
+    tables, kept = request.tables, []
     before = f"LOCK TABLE {', '.join(tables)} IN EXCLUSIVE MODE; SET LOCAL session_replication_role = replica;\n"
-    related = build_text_array([*tables, *request.get("ancestors", ())])
+    related = build_text_array([*tables, *request.ancestors])
     for number, name in enumerate((name for name in tables if not tables[name]["partitioned"]), 1):
-        if request["overwrites"]:
-            kept.append(f"{KEPT}." + build_kept_name(f"t{request['stamp']}_{number}", name))
+        if request.overwrites:
+            kept.append(f"{KEPT}." + build_kept_name(f"t{request.stamp}_{number}", name))
             before += f"CREATE SCHEMA IF NOT EXISTS {KEPT}; CREATE TABLE {kept[-1]} AS TABLE ONLY {name};\n"
             before += f"DELETE FROM ONLY {name};\n"
         else:
@@ -204,24 +187,25 @@ def replace_rows(server: Server, request: dict[str, Any], dump: Iterable[bytes])
     return kept
 
 
-def create_table(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+def create_table(server: Server, request: PutBack, dump: Iterable[bytes]) -> list[str]:
     load_tables(server, request, "", dump, "")
     return []
 
 
 @contextmanager
-def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
+def prepare_staging(server: Server, request: PutBack) -> Iterator[None]:
     """Create the staging database for a restore, and let the unprivileged loader role use it during the block.
 
     For that role, the connection limit is lifted and the database's owner owns the extensions until the block ends.
     """
-    server.ask(DROP_STAGING + request["definition"])
+    assert request.definition
+    server.ask(DROP_STAGING + request.definition.script)
     if (owner := find_loading_owner(server, STAGING, request)) is None:
         yield
         return
     limit = server.ask(f"SELECT datconnlimit FROM pg_database WHERE datname = '{STAGING}'")
     before, after = (f"ALTER DATABASE {STAGING} CONNECTION LIMIT {number};" for number in (-1, limit))
-    for name, schema in request.get("extensions", {}).items():
+    for name, schema in request.definition.extensions.items():
         before += f"CREATE EXTENSION IF NOT EXISTS {identifier(name)} SCHEMA {identifier(schema)};"
         before += LEND_EXTENSION.format(owner=owner[0], name=literal(name))
         before += GRANT_EXTENSION_TABLES.format(name=literal(name))
@@ -231,14 +215,14 @@ def prepare_staging(server: Server, request: dict[str, Any]) -> Iterator[None]:
     server.ask(after, STAGING)
 
 
-def build_final_checks(tables: dict[str, Any]) -> str:
+def build_final_checks(tables: TableStats) -> str:
     # ANALYZE evaluates index expressions, so it needs the owner's search path, too.
     return f"{OWNER_SEARCH_PATH.decode()} ANALYZE;\n{build_checksum_checks(tables)}"
 
 
-def load_staging(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> None:
+def load_staging(server: Server, request: PutBack, dump: Iterable[bytes]) -> None:
     with prepare_staging(server, request):
-        run_in_transaction(server, request | {"database": STAGING}, "", dump, build_final_checks(request["tables"]))
+        run_in_transaction(server, replace(request, database=STAGING), "", dump, build_final_checks(request.tables))
 
 
 def end_other_sessions(server: Server, database_oid: str, spared: int) -> bool:
@@ -255,7 +239,7 @@ def end_other_sessions(server: Server, database_oid: str, spared: int) -> bool:
     return answer.split() == ["t", "0"]
 
 
-def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+def swap_database(server: Server, request: PutBack, dump: Iterable[bytes]) -> list[str]:
     """Load the dump into a new database, then swap it with the live database."""
     try:
         load_staging(server, request, dump)
@@ -264,28 +248,24 @@ def swap_database(server: Server, request: dict[str, Any], dump: Iterable[bytes]
         server.ask(DROP_STAGING)
 
 
-def swap_staging(server: Server, request: dict[str, Any]) -> list[str]:
-    """Swap the staging database with the live database by renaming both in one transaction.
-
-    With `keeps_leases`, the new database gets the leases and job records that the live one has at the swap. With
-    `sequence_oids`, its sequences move past the values that the live ones have issued by then.
-    """
-    name = request["database"]
+def swap_staging(server: Server, request: PutBack) -> list[str]:
+    """Swap the staging database with the live database by renaming both in one transaction."""
+    name = request.database
     rename_staging = f"ALTER DATABASE {STAGING} RENAME TO {identifier(name)}"
-    if not request["overwrites"]:
+    if not request.overwrites:
         server.ask(rename_staging)
         return []
-    kept = build_kept_name(f"{KEPT}_{request['stamp']}", name)
+    kept = build_kept_name(f"{KEPT}_{request.stamp}", name)
     with ThreadPoolExecutor() as pool, open_session(server, name) as last, open_session(server, "postgres") as renaming:
         old = last.ask("SELECT oid FROM pg_database WHERE datname = current_database()")
-        if request.get("keeps_leases") and (leases := freeze_leases(server, name, last)):
+        if request.keeps_leases and (leases := freeze_leases(server, name, last)):
             dump = adapt_header(iter([leases.dump]))
-            run_in_transaction(server, request | {"database": STAGING}, leases.preamble, dump, "")
+            run_in_transaction(server, replace(request, database=STAGING), leases.preamble, dump, "")
         # The rename holds back new sessions while it waits for the existing ones to end.
         closing = pool.submit(renaming.ask, f"BEGIN; ALTER DATABASE {identifier(name)} RENAME TO {kept}")
         while wait([closing], 0.05).not_done and not end_other_sessions(server, old, last.pid):
             pass
-        issued = read_last_values(last, request) if "sequence_oids" in request else []
+        issued = read_last_values(last, request) if request.sequence_oids is not None else []
         last.close()
         closing.result()
         if issued:
@@ -294,7 +274,7 @@ def swap_staging(server: Server, request: dict[str, Any]) -> list[str]:
     return [kept]
 
 
-def rehearse_load(server: Server, request: dict[str, Any], dump: Iterable[bytes]) -> list[str]:
+def rehearse_load(server: Server, request: PutBack, dump: Iterable[bytes]) -> list[str]:
     """Verify that the dump can be loaded on this server: load it into a temporary database, then drop that database."""
     try:
         load_staging(server, request, dump)
@@ -313,15 +293,6 @@ ACTIONS = {
 }
 
 
-def abort_transfer(*_: object) -> None:
-    raise Failed("the transfer was interrupted")
-
-
-def abort_on_signals() -> None:
-    for number in (signal.SIGALRM, signal.SIGHUP, signal.SIGTERM):
-        signal.signal(number, abort_transfer)
-
-
 @contextmanager
 def hold_load_lock(socket: str) -> Iterator[None]:
     with try_lock(Path(socket, "govcloud-restore.lock")) as is_held:
@@ -336,15 +307,14 @@ def require_space(server: Server, needed: int) -> None:
         raise Failed(f"the database disk has {free >> 20} MB free, data and WAL need {needed >> 20} MB")
 
 
-def load(socket: str = LIVE) -> list[str]:
-    """Read a JSON request and a dump from standard input; return the names under which replaced data is kept."""
-    abort_on_signals()
-    server, stream = Server(socket), read_frames(sys.stdin.buffer)
-    request = json.loads(next(stream))
-    require_space(server, request["room"])
-    with hold_load_lock(socket):
-        return ACTIONS[request["action"]](server, request, adapt_header(stream))
+@dataclass(frozen=True)
+class LoadScript(PostgresCall[list[str]]):
+    """Loads the pg_dump script that is the call's input. The reply has the names under which replaced data is kept."""
 
+    request: PutBack
 
-if __name__ == "__main__":
-    sys.exit(run_subcommand(load))
+    def run(self, _: Channel, /) -> list[str]:
+        server = Server()
+        require_space(server, self.request.room)
+        with hold_load_lock(server.socket):
+            return ACTIONS[self.request.action](server, self.request, adapt_header(read_input()))

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import TypeVar
 
-from playbooks.host.backup.restore_process import Failed
+from playbooks.host.calls import Failed
 
 T = TypeVar("T")
 ATTEMPTS, PAUSE_SECONDS = 20, 3.0

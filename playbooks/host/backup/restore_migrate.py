@@ -1,23 +1,17 @@
-"""Moves databases between servers: imports a dump for `govcloud app load`, and makes one for `govcloud migrate`.
-
-Its verbs `offer` and `pull` are the two ends of a put-back.
-For a migration, it also blocks or re-allows connections by roles other than superusers.
-"""
+"""The calls with which `govcloud migrate` copies a database, and lets or stops roles other than superusers log in."""
 
 from __future__ import annotations
 
-import json
-import os
-import subprocess
-import sys
+from dataclasses import dataclass, replace
 
 from playbooks.host.backup.restore_access import APPLICATION_COMMENT, find_application_owner, needs_superuser
-from playbooks.host.backup.restore_import import import_dump
-from playbooks.host.backup.restore_offer import offer
-from playbooks.host.backup.restore_pull import pull
-from playbooks.host.backup.restore_scratch import definition, extensions
-from playbooks.host.backup.restore_tables import LIVE, SESSION, STAGING, Server, identifier, literal, run_subcommand
+from playbooks.host.backup.restore_scratch import define_database
+from playbooks.host.backup.restore_session import open_session
+from playbooks.host.backup.restore_tables import STAGING, Server, identifier, literal
+from playbooks.host.backup.restore_types import DatabaseDefinition, PostgresCall, TableStats
+from playbooks.host.calls import Channel, PausingCall
 from playbooks.host.paths import PROGRAMS
+from playbooks.host.program_call import RunProgram
 
 REHEARSAL = "'govcloud rehearsal'"
 STATE = """
@@ -33,58 +27,89 @@ WHERE datname = current_database() AND d.oid IN (dbid, objid) AND refclassid = '
 END_SESSIONS = "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = {}"
 
 
-def state(database: str) -> str:
-    return Server().ask(STATE.format(REHEARSAL, literal(database))) or "absent"
+@dataclass(frozen=True)
+class ReadDatabaseState(PostgresCall[str]):
+    """Asks whether a database is `open`, `closed`, a `rehearsal` or `absent`."""
+
+    database: str
+
+    def run(self, _: Channel, /) -> str:
+        return Server().ask(STATE.format(REHEARSAL, literal(self.database))) or "absent"
 
 
-def close(database: str) -> None:
-    # The pause lets a login that passed the old limit show up among the sessions.
-    limit = f"ALTER DATABASE {identifier(database)} CONNECTION LIMIT 0; SELECT pg_sleep(1);"
-    Server().ask(limit + END_SESSIONS.format(literal(database)))
+@dataclass(frozen=True)
+class CloseDatabase(PostgresCall[None]):
+    """Ends a database's sessions, and lets only superusers begin new ones."""
+
+    database: str
+
+    def run(self, _: Channel, /) -> None:
+        # The pause lets a login that passed the old limit show up among the sessions.
+        limit = f"ALTER DATABASE {identifier(self.database)} CONNECTION LIMIT 0; SELECT pg_sleep(1);"
+        Server().ask(limit + END_SESSIONS.format(literal(self.database)))
 
 
-def reopen(database: str) -> None:
-    name = identifier(database)
-    Server().ask(f"BEGIN; COMMENT ON DATABASE {name} IS NULL; ALTER DATABASE {name} CONNECTION LIMIT -1; COMMIT")
+@dataclass(frozen=True)
+class OpenDatabase(PostgresCall[None]):
+    """Lets the application in. The database then no longer counts as a rehearsal."""
+
+    database: str
+
+    def run(self, _: Channel, /) -> None:
+        name = identifier(self.database)
+        Server().ask(f"BEGIN; COMMENT ON DATABASE {name} IS NULL; ALTER DATABASE {name} CONNECTION LIMIT -1; COMMIT")
 
 
-def drop_rehearsal(database: str) -> None:
-    if state(database) == "rehearsal":
-        Server().ask(f"DROP DATABASE {identifier(database)} WITH (FORCE)")
+@dataclass(frozen=True)
+class DropRehearsal(PostgresCall[None]):
+    """Drops a database only if it is a copy that was never opened."""
+
+    database: str
+
+    def run(self, channel: Channel, /) -> None:
+        if ReadDatabaseState(self.database).run(channel) == "rehearsal":
+            Server().ask(f"DROP DATABASE {identifier(self.database)} WITH (FORCE)")
 
 
-def mark_owner(server: Server, database: str) -> str:
-    """Return the SQL that marks an application's role as such in the target cluster; "" for any other owner."""
-    owner = find_application_owner(server, database)
-    return f"COMMENT ON ROLE {owner[1]} IS {literal(APPLICATION_COMMENT)};" if owner else ""
+@dataclass(frozen=True)
+class Snapshot:
+    """An exported snapshot with its checksums, and the definition of a copy to which only superusers can connect."""
+
+    name: str
+    tables: TableStats
+    definition: DatabaseDefinition
+    needs_superuser: bool
 
 
-def hold(database: str) -> None:
-    """Export a snapshot of the database, and keep the snapshot open until standard input is closed.
+@dataclass(frozen=True)
+class HoldSnapshot(PausingCall[Snapshot, None], PostgresCall[None]):
+    """Exports a snapshot of a database, which stays open for as long as the call is paused."""
 
-    Prints JSON with the snapshot's ID, the table checksums, and the SQL that creates an empty copy of the database to
-    which only superusers can connect.
-    """
-    server = Server()
-    with subprocess.Popen(server.psql(database), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as psql:
-        assert psql.stdout
-        script = f"{SESSION} BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot();"
-        print(script, file=psql.stdin, flush=True)
-        snapshot = psql.stdout.readline().strip()
-        closed = f"ALTER DATABASE {STAGING} CONNECTION LIMIT 0; COMMENT ON DATABASE {STAGING} IS {REHEARSAL};"
-        made = "\n".join(
-            (server.ask(ROLES, database), mark_owner(server, database), definition(LIVE, database), closed)
-        )
-        tables = server.tables(database, snapshot=snapshot)[1]
-        source = {"snapshot": snapshot, "tables": tables, "definition": made, "extensions": extensions(LIVE, database)}
-        print(json.dumps(source | {"needs_superuser": needs_superuser(server, database)}), flush=True)
-        sys.stdin.read()
+    database: str
 
-
-def dump(database: str, snapshot: str) -> None:
-    argv = ["pg_dump", *Server().address(database), "--no-subscriptions", "--encoding=UTF8", f"--snapshot={snapshot}"]
-    os.execv(PROGRAMS / "pg_dump", argv)  # noqa: S606 - no shell
+    def run(self, channel: Channel, /) -> None:
+        server, database = Server(), self.database
+        with open_session(server, database) as session:
+            name = session.ask("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()")
+            definition, owner = define_database(server, database), find_application_owner(server, database)
+            script = (
+                server.ask(ROLES, database),
+                f"COMMENT ON ROLE {owner[1]} IS {literal(APPLICATION_COMMENT)};" if owner else "",
+                definition.script,
+                f"ALTER DATABASE {STAGING} CONNECTION LIMIT 0; COMMENT ON DATABASE {STAGING} IS {REHEARSAL};",
+            )
+            definition = replace(definition, script="\n".join(script))
+            tables = server.tables(database, snapshot=name)[1]
+            self.pause(channel, Snapshot(name, tables, definition, needs_superuser(server, database)))
 
 
-if __name__ == "__main__":
-    sys.exit(run_subcommand(state, close, reopen, drop_rehearsal, hold, dump, import_dump, offer, pull))
+@dataclass(frozen=True)
+class DumpSnapshot(PostgresCall[None]):
+    """Writes the script of a database, as of a snapshot that is being held, to the call's output."""
+
+    database: str
+    snapshot: str
+
+    def run(self, channel: Channel, /) -> None:
+        options = "--no-subscriptions", "--encoding=UTF8", f"--snapshot={self.snapshot}"
+        RunProgram([str(PROGRAMS / "pg_dump"), *Server().address(self.database), *options]).run(channel)

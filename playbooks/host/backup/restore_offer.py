@@ -6,15 +6,20 @@ import json
 import secrets
 import sys
 from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from typing import Any
 
 from playbooks.host.backup.restore_access import needs_superuser
 from playbooks.host.backup.restore_definitions import build_definition_scripts, checksum_definitions
 from playbooks.host.backup.restore_dump import list_dump_options
 from playbooks.host.backup.restore_reader import TableReader
-from playbooks.host.backup.restore_stream import PartServer, open_listener
-from playbooks.host.backup.restore_supervision import open_channel
+from playbooks.host.backup.restore_stream import OfferedDump, PartServer, open_listener
 from playbooks.host.backup.restore_tables import OBJECT_BYTES, RELATIONS, SESSION, Server
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    PutBack,
+)
+from playbooks.host.calls import Channel, PausingCall
 from playbooks.host.paths import PROGRAMS, locate_program
 
 LARGE_TABLE_BYTES = 8 << 20
@@ -52,25 +57,25 @@ def slice_table(reader: TableReader, table: dict[str, Any], options: str) -> Ite
         )
 
 
-def plan_parts(request: dict[str, Any]) -> tuple[dict[str, Any], dict[str, list[str]]]:
+def plan_parts(server: Server, request: PutBack, source: OfferedDump) -> tuple[OfferedDump, dict[str, list[str]]]:
     """Return what the primary must know of the parts, and the command that writes each, by its token.
 
     Nothing writes to a restored copy, so the parts need no shared snapshot.
     """
-    server, database, commands = Server(request["socket"]), request["database"], dict[str, list[str]]()
+    database, commands = request.database, dict[str, list[str]]()
     dump = [sys.executable, str(locate_program("restore_scratch.py")), "dump", server.socket, database]
 
     def add_part(*argv: str) -> str:
         commands[token := secrets.token_hex(16)] = list(argv)
         return token
 
-    if not request["action"].endswith("-database"):
-        selection = [str(request["share"])] if request.get("share") else request["tables"]
-        parts: dict[str, Any] = {"script": add_part(*dump, request["action"], *selection)}
-        if request["action"] == "create-table":
-            labels = request.get("created") or checksum_definitions(server, database, selection)
-            parts["before"], parts["after"] = build_definition_scripts(server, database, set(labels))
-        return parts, commands
+    if not request.action.endswith("-database"):
+        selection = [str(request.share)] if request.share else list(request.tables)
+        before = after = ""
+        if request.action == "create-table":
+            labels = request.created or checksum_definitions(server, database, selection)
+            before, after = build_definition_scripts(server, database, set(labels))
+        return replace(source, script=add_part(*dump, request.action, *selection), before=before, after=after), commands
     large = json.loads(server.ask(f"SET jit = off; {LARGE_TABLES}", database))
     encoding, options = list_dump_options(server, database)
     options += "--format=custom", "--compress=0", "--no-subscriptions"
@@ -85,23 +90,32 @@ def plan_parts(request: dict[str, Any]) -> tuple[dict[str, Any], dict[str, list[
             slices[token := add_part(*psql, "-c", read)] = write
             if table["is_binary"]:
                 text_slices[token] = add_part(*psql, "-c", text[0]), text[1]
-    return {
-        "archive": add_part(str(PROGRAMS / "pg_dump"), *server.address(database), *options),
-        "objects": add_part(*dump, "objects") if server.ask(OBJECT_BYTES, database) else None,
-        "slices": slices,
-        "text_slices": text_slices,
-        "views": [table["name"] for table in large if table["is_view"]],
-    }, commands
+    return replace(
+        source,
+        archive=add_part(str(PROGRAMS / "pg_dump"), *server.address(database), *options),
+        objects=add_part(*dump, "objects") if server.ask(OBJECT_BYTES, database) else "",
+        slices=slices,
+        text_slices=text_slices,
+        views=[table["name"] for table in large if table["is_view"]],
+    ), commands
 
 
-def offer() -> None:
-    """Serve the dump that the controller requests, until the controller is gone."""
-    with open_channel() as channel:
-        request = channel.receive()
-        parts, commands = plan_parts(request)
-        tables = request["tables"] if request["action"] == "create-table" else ()
-        parts["needs_superuser"] = needs_superuser(Server(request["socket"]), request["database"], tables)
-        server = PartServer(request["peer"], commands)
-        with open_listener(request["address"]) as listener:
-            channel.send(parts | {"port": listener.getsockname()[1]})
-            server.serve(listener)
+@dataclass(frozen=True)
+class OfferDump(PausingCall[OfferedDump, None], PostgresCall[None]):
+    """Serves the dump of the restored copy at `socket` to the host `peer`, for as long as the call is paused.
+
+    `source` has the name and address of this host.
+    """
+
+    request: PutBack
+    socket: str
+    source: OfferedDump
+    peer: str
+
+    def run(self, channel: Channel, /) -> None:
+        request, server = self.request, Server(self.socket)
+        offered, commands = plan_parts(server, request, self.source)
+        tables = request.tables if request.action == "create-table" else ()
+        offered = replace(offered, needs_superuser=needs_superuser(server, request.database, tables))
+        with open_listener(offered.address) as listener, PartServer(self.peer, commands).serve(listener):
+            self.pause(channel, replace(offered, port=listener.getsockname()[1]))

@@ -12,6 +12,8 @@ from pathlib import Path
 from threading import Event, Thread
 from typing import Any
 
+from playbooks.host.calls import Failed
+
 ENCRYPTION_CONFIG_DIR = Path("/etc/pgbackrest/conf.d")
 TEXT_FORM = ("TimeZone=UTC", "DateStyle=ISO", "IntervalStyle=postgres", "extra_float_digits=1", "bytea_output=hex")
 """The settings for dumps and checksums: the text form of a row must not depend on the settings of either server."""
@@ -27,12 +29,10 @@ Measure = Callable[[], object]
 """A function that measures progress: its return value keeps changing for as long as the work advances."""
 
 
-class Failed(Exception):
-    """A backup or restore operation failed; the message is shown to the operator."""
-
-
 class Stalled(Failed):
-    """A restore program was killed because it made no progress."""
+    """A restore program was killed because it made no progress. A commit that it waited for may still happen."""
+
+    cause = "stalled"
 
 
 class StallTimer:

@@ -12,10 +12,10 @@ import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from typing import IO, Any
+from typing import IO
 
 from playbooks.host.backup.restore_access import DatabaseAccess, open_access
 from playbooks.host.backup.restore_definitions import PG_RESTORE, list_entries, locate_file
@@ -33,12 +33,16 @@ from playbooks.host.backup.restore_load import (
     require_space,
     swap_staging,
 )
-from playbooks.host.backup.restore_process import RESTORE_PROCESSES, Failed, run, start
+from playbooks.host.backup.restore_process import RESTORE_PROCESSES, run, start
 from playbooks.host.backup.restore_rules import build_text_array
 from playbooks.host.backup.restore_sequences import build_advance
-from playbooks.host.backup.restore_stream import fetch_part
-from playbooks.host.backup.restore_supervision import ControllerChannel, Progress, open_channel
+from playbooks.host.backup.restore_stream import OfferedDump, fetch_part
 from playbooks.host.backup.restore_tables import SESSION, STAGING, ScanMeter, Server, literal
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    PutBack,
+)
+from playbooks.host.calls import Channel, Failed, PausingCall, Progress
 from playbooks.host.paths import locate_program
 
 LOAD_SESSIONS = max(2, RESTORE_PROCESSES // 2)
@@ -86,14 +90,14 @@ def open_views_for_copy(server: Server, names: list[str]) -> Iterator[None]:
         server.ask(CLOSE_VIEWS.format(", ".join(oids)), STAGING)
 
 
-def load_slice(copy: Callable[[str, str], None], source: dict[str, Any], token: str) -> None:
+def load_slice(copy: Callable[[str, str], None], source: OfferedDump, token: str) -> None:
     try:
-        copy(token, source["slices"][token])
+        copy(token, source.slices[token])
     except Failed as failed:
         # Unlike the text format, the binary one rejects the invalid bytes that a table may already have.
-        if "invalid byte sequence" not in str(failed) or token not in source["text_slices"]:
+        if "invalid byte sequence" not in str(failed) or token not in source.text_slices:
             raise
-        copy(*source["text_slices"][token])
+        copy(*source.text_slices[token])
 
 
 def dump_live_rows(server: Server, database: str, tables: list[str]) -> Iterator[bytes]:
@@ -106,9 +110,9 @@ def dump_live_rows(server: Server, database: str, tables: list[str]) -> Iterator
             raise Failed(f"the unlogged tables of {database} cannot be read: {errors}")
 
 
-def fill_staging(server: Server, login: DatabaseAccess, request: dict[str, Any]) -> None:
+def fill_staging(server: Server, login: DatabaseAccess, request: PutBack, source: OfferedDump) -> None:
     """Load the schema and small tables, then large tables and objects, then indexes and constraints, and verify all."""
-    source, path = request["source"], server.ask(OWNER_SEARCH_PATH.decode(), STAGING)
+    path = server.ask(OWNER_SEARCH_PATH.decode(), STAGING)
     # These override the settings that the owner gave the database.
     settings = f"search_path={path}", "role=none", "default_transaction_read_only=off", "idle_session_timeout=0"
     access = replace(login, settings=(*login.settings, *settings, "client_min_messages=error", *PARSING))
@@ -118,70 +122,71 @@ def fill_staging(server: Server, login: DatabaseAccess, request: dict[str, Any])
     def copy(token: str, statement: str) -> None:
         feed([*psql, "-c", statement], fetch_part(source, token))
 
-    jobs = [partial(load_slice, copy, source, token) for token in source["slices"]]
-    if source["objects"]:
-        jobs.insert(0, partial(feed, script, fetch_part(source, source["objects"])))
+    jobs = [partial(load_slice, copy, source, token) for token in source.slices]
+    if source.objects:
+        jobs.insert(0, partial(feed, script, fetch_part(source, source.objects)))
     with tempfile.TemporaryFile(dir=server.ask("SHOW data_directory")) as file, tempfile.TemporaryFile() as rest:
-        archive = save_archive(fetch_part(source, source["archive"]), file)
+        archive = save_archive(fetch_part(source, source.archive), file)
         restore_archive(server, access, "--single-transaction", *FIRST_PASS, archive)
-        with open_views_for_copy(server, source["views"]):
+        with open_views_for_copy(server, source.views):
             run_concurrently(jobs)
-        if request.get("carried"):
-            feed(script, dump_live_rows(server, request["database"], request["carried"]))
+        if request.carried:
+            feed(script, dump_live_rows(server, request.database, request.carried))
         loaded = set(list_entries(archive, *FIRST_PASS))
         rest.writelines(f"{entry}\n".encode() for entry in list_entries(archive) if entry not in loaded)
         restore_archive(server, access, f"--jobs={LOAD_SESSIONS}", f"--use-list={locate_file(rest)}", archive)
-    feed(access.psql, [f"{SESSION} SET lock_timeout = 0; {build_final_checks(request['tables'])}".encode()])
-    if request.get("issued"):
-        server.ask(build_advance(request["issued"]), STAGING)
+    feed(access.psql, [f"{SESSION} SET lock_timeout = 0; {build_final_checks(request.tables)}".encode()])
+    if request.issued:
+        server.ask(build_advance(request.issued), STAGING)
 
 
-def await_confirmation(channel: ControllerChannel) -> None:
-    """Ask before the live data changes. Until it has answered, the controller knows that a failure changed nothing."""
-    channel.send("ready")
-    channel.receive()
-
-
-def pull_database(server: Server, request: dict[str, Any], channel: ControllerChannel) -> list[str]:
+def pull_database(server: Server, request: PutBack, source: OfferedDump, confirm: Callable[[], None]) -> list[str]:
     try:
         with prepare_staging(server, request), open_access(server, STAGING, request) as access:
-            fill_staging(server, access, request)
-        await_confirmation(channel)
-        return [] if request["action"] == "rehearse-database" else swap_staging(server, {"sequence_oids": {}} | request)
+            fill_staging(server, access, request, source)
+        confirm()
+        return [] if request.action == "rehearse-database" else swap_staging(server, request)
     finally:
         server.ask(DROP_STAGING)
 
 
-def pull_script(server: Server, request: dict[str, Any], channel: ControllerChannel) -> list[str]:
+def pull_script(server: Server, request: PutBack, source: OfferedDump, confirm: Callable[[], None]) -> list[str]:
     def fetch_script() -> Iterator[bytes]:
-        source = request["source"]
-        rows = adapt_header(fetch_part(source, source["script"]))
-        before, after = (adapt_header(iter([source.get(part, "").encode()])) for part in ("before", "after"))
+        rows = adapt_header(fetch_part(source, source.script))
+        before, after = (adapt_header(iter([part.encode()])) for part in (source.before, source.after))
         first = next(rows)
         yield from chain(before, [first], rows, after)
-        await_confirmation(channel)
+        confirm()
 
     script = fetch_script()
     # An unreachable repository must fail the load before it locks a live table.
-    return ACTIONS[request["action"]](server, request, chain([next(script)], script))
+    return ACTIONS[request.action](server, request, chain([next(script)], script))
 
 
-def build_load_meter(server: Server, request: dict[str, Any]) -> Callable[[], Progress]:
+def build_load_meter(server: Server, request: PutBack) -> Callable[[], Progress]:
     """Return a function that measures a load by the growth of its database, and then by its checksum queries."""
-    is_live = request["action"] in {"create-table", "replace-rows"}
-    query = f"SELECT pg_catalog.pg_database_size({literal(request['database'] if is_live else STAGING)})"
+    is_live = request.action in {"create-table", "replace-rows"}
+    query = f"SELECT pg_catalog.pg_database_size({literal(request.database if is_live else STAGING)})"
     read_size, scans = partial(run, server.psql("postgres"), query), ScanMeter(server)
-    before, total = int(read_size()) if is_live else 0, request["room"] // 2  # the other half is for WAL
-    return lambda: scans.measure() or ("loading", max(0, int(read_size()) - before), total)
+    before, total = int(read_size()) if is_live else 0, request.room // 2  # the other half is for WAL
+    return lambda: scans.measure() or Progress("loading", max(0, int(read_size()) - before), total)
 
 
-def pull() -> None:
-    """Carry out the controller's request, and send it the names under which replaced data is kept."""
-    server = Server()
-    with open_channel() as channel, hold_load_lock(server.socket):
-        request = channel.receive()
-        request["needs_superuser"] = request["source"].get("needs_superuser", False)
-        server.ask(DROP_STAGING)  # what a killed load left must not count against the free space
-        require_space(server, request["room"])
-        channel.report_progress(build_load_meter(server, request))
-        channel.send((pull_script if "script" in request["source"] else pull_database)(server, request, channel))
+@dataclass(frozen=True)
+class PullDump(PausingCall[None, list[str]], PostgresCall[list[str]]):
+    """Loads an offered dump. The reply has the names under which replaced data is kept.
+
+    It pauses before the live data changes. Until it is resumed, the controller knows that a failure changed nothing.
+    """
+
+    request: PutBack
+    source: OfferedDump
+
+    def run(self, channel: Channel, /) -> list[str]:
+        server, request = Server(), replace(self.request, needs_superuser=self.source.needs_superuser)
+        with hold_load_lock(server.socket):
+            server.ask(DROP_STAGING)  # what a killed load left must not count against the free space
+            require_space(server, request.room)
+            channel.watch(build_load_meter(server, request))
+            pull = pull_script if self.source.script else pull_database
+            return pull(server, request, self.source, partial(self.pause, channel, None))

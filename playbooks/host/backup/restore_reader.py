@@ -13,7 +13,7 @@ import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from playbooks.host.backup.restore_process import Failed
+from playbooks.host.calls import Failed
 
 _OWNER = """(SELECT datdba, rolsuper, 'govcloud_reader_' || datdba AS reader
     FROM pg_database JOIN pg_roles r ON r.oid = datdba WHERE datname = current_database()) AS owner"""

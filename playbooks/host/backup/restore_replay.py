@@ -15,7 +15,8 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from playbooks.host.backup.restore_process import STALL_SECONDS, Failed, Stalled, StallTimer, run, start
+from playbooks.host.backup.restore_process import STALL_SECONDS, Stalled, StallTimer, run, start
+from playbooks.host.calls import Failed
 from playbooks.host.paths import PROGRAMS
 
 LIMITS = {

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from playbooks.host.backup.restore_reader import literal
 from playbooks.host.backup.restore_rules import build_text_array
 from playbooks.host.backup.restore_session import PsqlSession
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
 
 # Unlike a query of the sequence, this function cannot be redirected to a department's view. It fails for an unlogged
 # sequence that a failover has left without its row.
@@ -47,8 +50,8 @@ def build_advance_past_rows(table: str) -> str:
     return _ADVANCE_PAST_ROWS.format(literal(table))
 
 
-def read_last_values(session: PsqlSession, request: Mapping[str, Any]) -> list[tuple[str, int | None]]:
+def read_last_values(session: PsqlSession, request: PutBack) -> list[tuple[str, int | None]]:
     """Return the pairs for `build_advance` from a live database. The request's OIDs find renamed sequences."""
-    last_values = session.ask(_LAST_VALUES.format(build_text_array(name for name, _ in request.get("issued", ()))))
-    names = {oid: name for name, oid in request["sequence_oids"].items()}
+    last_values = session.ask(_LAST_VALUES.format(build_text_array(name for name, _ in request.issued)))
+    names = {oid: name for name, oid in (request.sequence_oids or {}).items()}
     return [(own, last) for name, oid, last in json.loads(last_values) for own in (name, names.get(oid, name))]

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from subprocess import Popen
 
-from playbooks.host.backup.restore_process import Failed, kill_on_stall, start
+from playbooks.host.backup.restore_process import kill_on_stall, start
 from playbooks.host.backup.restore_tables import SESSION, Server
+from playbooks.host.calls import Failed
 
 
 class PsqlSession:

@@ -20,11 +20,13 @@ import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
 from functools import cache
 from threading import Thread
 from typing import Any
 
-from playbooks.host.backup.restore_process import Failed, Stalled, StallTimer, start
+from playbooks.host.backup.restore_process import Stalled, StallTimer, start
+from playbooks.host.calls import Failed
 from playbooks.host.paths import TLS
 from playbooks.host.tls import create_tls_context
 
@@ -34,6 +36,29 @@ CHUNK_BYTES = 1 << 20
 HEARTBEAT_SECONDS, TIMEOUT_SECONDS = 5, 60
 FRAME = struct.Struct("!cI")
 DATA, ERROR, END = b"D", b"E", b"."
+
+
+@dataclass(frozen=True)
+class OfferedDump:
+    """Where a repository host serves the parts of a dump, and the token of each.
+
+    A table or a sample is one `script`, around which the SQL `before` and `after` runs. A database is an `archive`
+    without its large `objects` and its large tables. `slices` has the statement that loads each part of those, and
+    `text_slices` the part and statement to use if the binary one is rejected. `views` are the materialized ones.
+    """
+
+    host: str
+    address: str
+    port: int = 0
+    needs_superuser: bool = False
+    script: str = ""
+    before: str = ""
+    after: str = ""
+    archive: str = ""
+    objects: str = ""
+    slices: dict[str, str] = field(default_factory=dict)
+    text_slices: dict[str, tuple[str, str]] = field(default_factory=dict)
+    views: list[str] = field(default_factory=list)
 
 
 @cache
@@ -73,11 +98,18 @@ class PartServer:
         self._context.load_cert_chain(TLS / "host.crt", TLS / "host.key")
         self._context.verify_mode = ssl.CERT_REQUIRED
 
-    def serve(self, listener: socket.socket) -> None:
-        """Answer connections until an exception, such as that of a signal handler, ends all of them."""
+    @contextmanager
+    def serve(self, listener: socket.socket) -> Iterator[None]:
+        """Answer connections during the block, and then end the commands that still run."""
+
+        def accept() -> None:
+            with suppress(OSError):  # the listener was closed
+                while True:
+                    Thread(target=self._answer, args=listener.accept()[:1], daemon=True).start()
+
+        Thread(target=accept, daemon=True).start()
         try:
-            while True:
-                Thread(target=self._answer, args=listener.accept()[:1], daemon=True).start()
+            yield
         finally:
             for group in list(self._running):
                 _kill_group(group)
@@ -150,19 +182,19 @@ def open_listener(address: str) -> socket.socket:
 
 
 @contextmanager
-def _connect(source: Mapping[str, Any]) -> Iterator[ssl.SSLSocket]:
+def _connect(source: OfferedDump) -> Iterator[ssl.SSLSocket]:
     try:
         with (
-            socket.create_connection((source["address"], source["port"]), TIMEOUT_SECONDS) as plain,
-            create_tls_context().wrap_socket(plain, server_hostname=source["host"]) as connection,
+            socket.create_connection((source.address, source.port), TIMEOUT_SECONDS) as plain,
+            create_tls_context().wrap_socket(plain, server_hostname=source.host) as connection,
         ):
             yield connection
     except OSError as error:
-        where = f"{source['host']}, TCP port {source['port']}"
+        where = f"{source.host}, TCP port {source.port}"
         raise Failed(f"the primary cannot read from {where}: {error}; --from selects another repository") from error
 
 
-def fetch_part(source: Mapping[str, Any], token: str) -> Iterator[bytes]:
+def fetch_part(source: OfferedDump, token: str) -> Iterator[bytes]:
     """Yield the non-empty chunks of a part. Raises Failed unless it is complete."""
     codec, timer, received = ChunkCodec(), StallTimer(), 0
     with _connect(source) as connection, connection.makefile("rb") as stream:
@@ -174,9 +206,9 @@ def fetch_part(source: Mapping[str, Any], token: str) -> Iterator[bytes]:
             if kind == END:
                 return
             if kind == ERROR:
-                raise Failed(f"{source['host']}: {body.decode(errors='replace').strip()}")
+                raise Failed(f"{source.host}: {body.decode(errors='replace').strip()}")
             if chunk := codec.expand(body):
                 yield chunk
             if timer.has_stalled(received := received + len(chunk)):
-                raise Stalled(f"the dump on {source['host']} makes no progress")
+                raise Stalled(f"the dump on {source.host} makes no progress")
     raise Failed("the transfer of the dump was cut short")

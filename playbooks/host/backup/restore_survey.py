@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
 from playbooks.host.backup.restore_definitions import checksum_definitions, describe_dependencies
-from playbooks.host.backup.restore_issued import find_issued
-from playbooks.host.backup.restore_supervision import open_channel
 from playbooks.host.backup.restore_tables import (
     KEPT,
     LIVE,
@@ -20,9 +18,13 @@ from playbooks.host.backup.restore_tables import (
     Server,
     checksum_query,
     literal,
-    run_subcommand,
     select_family,
 )
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    TableStats,
+)
+from playbooks.host.calls import Channel
 
 TABLE_NAMES = f"""
 SELECT coalesce(json_agg(json_build_array(nspname, relname, c.oid::regclass)), '[]')
@@ -69,7 +71,32 @@ FROM {name}, CAST(last_value - (NOT is_called)::int * {step}::numeric AS numeric
 """
 ALL_RELATIONS = "SELECT oid FROM pg_class WHERE relkind IN ('r', 'p', 'm', 'S')"
 SETTINGS_LABEL = "DATABASE settings and collation"
+ObjectGraph = Mapping[str, Mapping[str, Any]]
+"""The `kind`, `owner` and `needs` of each object of a database, by its label and in the order of loading."""
 _PART = r'(?:"((?:[^"]|"")+)"|([^".]+))'
+
+
+@dataclass(frozen=True)
+class DatabaseSurvey:
+    """The contents of a database, or of one table and its descendants.
+
+    `tables` are those whose rows are in a backup. `definitions` has a checksum for each object's label. `ancestors`
+    are the tables from which the chosen one inherits.
+    """
+
+    tables: TableStats = field(default_factory=dict)
+    unlogged: TableStats = field(default_factory=dict)
+    materialized: TableStats = field(default_factory=dict)
+    sequences: TableStats = field(default_factory=dict)
+    sequence_files: Mapping[str, str] = field(default_factory=dict)
+    definitions: Mapping[str, str] = field(default_factory=dict)
+    ancestors: list[str] = field(default_factory=list)
+
+    @property
+    def contents(self) -> TableStats:
+        """The tables and materialized views whose rows can be compared."""
+        views = {name: {"rows": None, "checksum": "", **own} for name, own in self.materialized.items()}
+        return {**self.tables, **views}
 
 
 def rank_name(wanted: str, schema: str, name: str) -> int | None:
@@ -90,17 +117,24 @@ def rank_name(wanted: str, schema: str, name: str) -> int | None:
     return min(ranks, default=None)
 
 
-def find_table(socket: str, database: str, table: str) -> list[tuple[str, str]]:
-    """Return the database and the SQL name of each table that matches a user's text best."""
-    server = Server(socket)
-    ranked = [
-        (rank, name, sql_name)
-        for name in server.databases()
-        if database in {"", name}
-        for schema, own, sql_name in json.loads(server.ask(TABLE_NAMES, name))
-        if (rank := rank_name(table, schema, own)) is not None
-    ]
-    return [(name, sql_name) for rank, name, sql_name in ranked if rank == min(ranked)[0]]
+@dataclass(frozen=True)
+class FindTable(PostgresCall[list[tuple[str, str]]]):
+    """Finds the database and the SQL name of each table that matches a user's text best."""
+
+    socket: str
+    database: str
+    table: str
+
+    def run(self, _: Channel, /) -> list[tuple[str, str]]:
+        server = Server(self.socket)
+        ranked = [
+            (rank, name, sql_name)
+            for name in server.databases()
+            if self.database in {"", name}
+            for schema, own, sql_name in json.loads(server.ask(TABLE_NAMES, name))
+            if (rank := rank_name(self.table, schema, own)) is not None
+        ]
+        return [(name, sql_name) for rank, name, sql_name in ranked if rank == min(ranked)[0]]
 
 
 def _read_contents(server: Server, database: str, facts: Mapping[str, Any]) -> None:
@@ -120,7 +154,7 @@ def _read_contents(server: Server, database: str, facts: Mapping[str, Any]) -> N
             own.update(json.loads(line))
 
 
-def survey_database(server: Server, database: str, table: str = "") -> dict[str, Any]:
+def survey_database(server: Server, database: str, table: str = "") -> DatabaseSurvey:
     """Describe a database, or one table with its descendants, sequences and the materialized views that read it."""
     tables = server.tables(database, table)[1]
     family = select_family(f"to_regclass({literal(table)})") if table else ALL_RELATIONS
@@ -139,29 +173,30 @@ def survey_database(server: Server, database: str, table: str = "") -> dict[str,
     else:
         chosen = [*tables, *facts["unlogged"]]
         definitions = checksum_definitions(server, database, chosen) if chosen else {}
-    return {"tables": tables, "definitions": definitions, **facts}
+    return DatabaseSurvey(tables=tables, definitions=definitions, **facts)
 
 
-def survey(socket: str, database: str, table: str) -> None:
-    """Send the controller the survey of a database, or of all if `database` is empty, by their names."""
-    server = Server(socket or LIVE)
-    with open_channel() as channel:
-        channel.report_progress(ScanMeter(server).measure)
-        names = [name for name in server.databases() if database in {"", name}]
-        channel.send({name: survey_database(server, name, table) for name in names})
+@dataclass(frozen=True)
+class SurveyDatabases(PostgresCall[dict[str, DatabaseSurvey]]):
+    """Surveys a database, or all if `database` is empty. Without a `socket`, they are the live ones."""
+
+    database: str
+    table: str
+    socket: str = ""
+
+    def run(self, channel: Channel, /) -> dict[str, DatabaseSurvey]:
+        server = Server(self.socket or LIVE)
+        channel.watch(ScanMeter(server).measure)
+        names = [name for name in server.databases() if self.database in {"", name}]
+        return {name: survey_database(server, name, self.table) for name in names}
 
 
-def dependencies(socket: str, database: str) -> None:
-    """Send the controller all objects of a database, each with those that it needs."""
-    with open_channel() as channel:
-        channel.send(describe_dependencies(Server(socket or LIVE), database))
+@dataclass(frozen=True)
+class ListDependencies(PostgresCall[ObjectGraph]):
+    """Lists all objects of a database, each with those that it needs."""
 
+    database: str
+    socket: str = ""
 
-def issued(socket: str) -> None:
-    """Answer the controller's request, which has the arguments of `find_issued`."""
-    with open_channel() as channel:
-        channel.send(find_issued(socket, **channel.receive()))
-
-
-if __name__ == "__main__":
-    sys.exit(run_subcommand(find_table, survey, dependencies, issued))
+    def run(self, _: Channel, /) -> ObjectGraph:
+        return describe_dependencies(Server(self.socket or LIVE), self.database)

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
-import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any
@@ -14,16 +12,20 @@ from playbooks.host.backup.restore_locks import lock_out_writers, retry_locking
 from playbooks.host.backup.restore_objects import ALL_OBJECTS, CATALOG, REFERENCES, select_objects, select_references
 from playbooks.host.backup.restore_process import (
     RESTORE_PROCESSES,
-    Failed,
-    Stalled,
     measure_backends,
     run,
     run_while_progressing,
 )
 from playbooks.host.backup.restore_reader import TableReader, build_reader
 from playbooks.host.backup.restore_reader import literal as literal  # noqa: PLC0414 - exported
-from playbooks.host.backup.restore_supervision import Progress, open_channel
+from playbooks.host.backup.restore_types import (
+    PostgresCall,
+    TableStats,
+    WalHead,
+)
+from playbooks.host.calls import Channel, Progress
 from playbooks.host.paths import PROGRAMS
+from playbooks.host.wal_names import parse_forks
 
 LIVE = "/var/run/postgresql"
 PSQL = (str(PROGRAMS / "psql"), "-qAtX", "-v", "ON_ERROR_STOP=1")
@@ -195,62 +197,71 @@ class ScanMeter:
         if position != self._position:
             self._position, self._read_before = position, read
         before, size, total = map(int, position.split())
-        return "checksums", before + min(size, max(0, read - self._read_before)), total
+        return Progress("checksums", before + min(size, max(0, read - self._read_before)), total)
 
 
-def survey(socket: str, database: str, table: str) -> dict[str, Any]:
-    """Return table descriptions and checksums by database. An empty `database` or `table` selects all of them."""
-    server = Server(socket or LIVE)
-    return {name: server.tables(name, table)[1] for name in server.databases() if database in {"", name}}
+@dataclass(frozen=True)
+class ChecksumTables(PostgresCall[TableStats]):
+    """Describes and checksums the tables of a database. One that does not exist has none."""
+
+    database: str
+    socket: str = ""
+
+    def run(self, channel: Channel, /) -> TableStats:
+        server = Server(self.socket or LIVE)
+        channel.watch(ScanMeter(server).measure)
+        return server.tables(self.database)[1] if self.database in server.databases() else {}
 
 
-def mark(database: str) -> tuple[str, dict[str, Any]]:
-    """Return a timestamp and the database's table checksums as of that moment, for verifying a point-in-time restore.
+@dataclass(frozen=True)
+class MarkedTables:
+    """The checksums that a point-in-time restore to the time `at` must have."""
 
-    Retries while long transactions hold conflicting locks.
-    """
-    server = Server()
-    return retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
-
-
-def supervise(verb: str, *argv: str) -> None:
-    """Run `survey` or `mark` for as long as the controller is there, and send it the progress and the result."""
-    with open_channel() as channel:
-        channel.report_progress(ScanMeter(Server(LIVE if verb == "mark" else argv[0] or LIVE)).measure)
-        channel.send(mark(*argv) if verb == "mark" else survey(*argv))
+    at: str
+    tables: TableStats
 
 
-def flush() -> dict[str, Any]:
-    """Commit an empty transaction and switch WAL segments; return the finished segment and the timeline history.
+@dataclass(frozen=True)
+class MarkTables(PostgresCall[MarkedTables]):
+    """Checksums a live database at one moment. It retries while long transactions hold conflicting locks."""
+
+    database: str
+
+    def run(self, channel: Channel, /) -> MarkedTables:
+        server, database = Server(), self.database
+        channel.watch(ScanMeter(server).measure)
+        return MarkedTables(
+            *retry_locking(lambda: server.tables(database, mark=True), lambda sql: server.ask(sql, database), database)
+        )
+
+
+@dataclass(frozen=True)
+class FlushWal(PostgresCall[WalHead]):
+    """Commits an empty transaction and switches WAL segments.
 
     Point-in-time recovery stops at its target time only if the archived WAL contains a later commit.
     """
-    script = "SET synchronous_commit = local; SELECT txid_current(); SELECT pg_walfile_name(pg_switch_wal())"
-    _, segment = Server().ask(script).splitlines()
-    history = Server().ask(f"SELECT pg_read_file('pg_wal/{segment[:8]}.history', 0, 10000000, true)")
-    return {"segment": segment, "forks": parse_forks(history)}
+
+    def run(self, _: Channel, /) -> WalHead:
+        script = "SET synchronous_commit = local; SELECT txid_current(); SELECT pg_walfile_name(pg_switch_wal())"
+        segment = Server().ask(script).splitlines()[1]
+        history = Server().ask(f"SELECT pg_read_file('pg_wal/{segment[:8]}.history', 0, 10000000, true)")
+        return WalHead(segment, parse_forks(history))
 
 
-def parse_forks(history: str) -> dict[str, str]:
-    """Parse a PostgreSQL timeline history file and return the LSN at which each timeline ended."""
-    return dict(line.split()[:2] for line in history.splitlines() if line[:1].isdigit())
+@dataclass(frozen=True)
+class IsPrimary(PostgresCall[bool]):
+    """Asks whether the live server accepts writes."""
+
+    is_recovery = True
+
+    def run(self, _: Channel, /) -> bool:
+        return Server().ask("SELECT pg_is_in_recovery()") == "f"
 
 
-def is_primary() -> bool:
-    return Server().ask("SELECT pg_is_in_recovery()") == "f"
+@dataclass(frozen=True)
+class ListDatabases(PostgresCall[list[str]]):
+    """Lists the live databases, except those that a restore has kept."""
 
-
-def run_subcommand(*verbs: Callable[..., Any]) -> int:
-    """Call the function that the command line names and print its result as JSON."""
-    os.chdir("/")
-    try:
-        print(json.dumps({verb.__name__: verb for verb in verbs}[sys.argv[1]](*sys.argv[2:])))
-    except (Failed, OSError) as failed:
-        print(failed, file=sys.stderr)
-        # A stalled change may have been waiting for its commit to be replicated, so its outcome is unknown.
-        return 3 if isinstance(failed, Stalled) else 2
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(run_subcommand(survey, mark, supervise, flush, is_primary, Server().databases))
+    def run(self, _: Channel, /) -> list[str]:
+        return Server().databases()

@@ -1,24 +1,25 @@
 """Rebuilds a Patroni cluster from a backup when none of its nodes is usable, for `govcloud restore --rebuild`.
 
-It does not need the role `backup`, which a new host gets only once its database runs. Every subcommand is idempotent.
+It does not need the role `backup`, which a new host gets only once its database runs. Every call is idempotent.
 """
 
 from __future__ import annotations
 
 import fcntl
 import json
-import os
 import shlex
 import shutil
-import sys
 import time
-from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any
 
-from playbooks.host.backup.restore_process import RESTORE_PROCESSES, Failed, count_bytes, run_while_progressing
+from playbooks.host.backup.restore_process import RESTORE_PROCESSES, count_bytes, run_while_progressing
 from playbooks.host.backup.restore_replay import AS_POSTGRES, find_replayed_segment, replay_wal
+from playbooks.host.backup.restore_types import (
+    ReplayOrder,
+)
+from playbooks.host.calls import Call, Channel, Failed, Reply
 from playbooks.host.database.patroni_catchup import RESERVE, find_recovery_segment, run, sql
 from playbooks.host.database.patroni_leadership import WRITE_PARTNER
 from playbooks.host.database.patroni_rest import PatroniNode, Refused, is_healthy
@@ -37,51 +38,69 @@ BACKUP_PORT = 8432
 LOCK = Path("/run/govcloud-restore.lock")
 
 
-def look() -> dict[str, Any]:
-    """Return whether this host has data and is healthy, its server's system identifier, and the free disk space."""
-    running = ""
-    with suppress(Refused):
-        running = sql("SELECT system_identifier FROM pg_control_system()")
-    return {
-        "has_data": any(DATA.glob("*")),
-        "running": running,
-        "in_order": is_healthy(PatroniNode.read().status()),
-        "free": shutil.disk_usage(DATA.parent).free,
-    }
+class RebuildCall(Call[Reply]):
+    """A step of a rebuild, which must work whichever version deployed the host."""
+
+    is_recovery, failures = True, (OSError, Refused)
 
 
-def progress() -> str:
-    """Return the progress of the restore on this host, or else of the replica that Patroni is creating."""
-    if COPY.exists():
-        return find_replayed_segment(LOG) or f"{count_bytes(COPY, TABLESPACES) >> 20} MB"
-    size = f"{count_bytes(DATA, *DATA.parent.glob('tablespaces-*')) >> 20} MB"
-    return (
-        size
-        if (segment := find_recovery_segment()) is None
-        else f"{size}, WAL {segment >> 8:X}/{segment & 255:02X}000000"
-    )
+@dataclass(frozen=True)
+class MemberState:
+    """`running` is the system identifier of the member's server, if that runs. `free` is its disk's free bytes."""
+
+    has_data: bool
+    running: str
+    is_healthy: bool
+    free: int
 
 
-def unpack(text: str) -> dict[str, Any]:
-    """Restore a backup and replay its WAL in a directory next to the data directory, unless already done.
+@dataclass(frozen=True)
+class InspectMember(RebuildCall[MemberState]):
+    """Reads the state of the member on this host."""
 
-    `text` is the request as JSON. The result includes the time of the last replayed transaction.
-    """
-    request = json.loads(text)
-    with LOCK.open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # an earlier run continues even if its controller was killed
-        with suppress(FileNotFoundError, ValueError):
-            if (result := json.loads(RESULT.read_text()))["order"] == request and COPY.exists():
-                return dict(result)
-        discard_copy()
-        try:
-            restore(request)
-            result = {"order": request, "last_transaction": replay(request)}
-        except (Refused, Failed):
+    def run(self, _: Channel, /) -> MemberState:
+        running = ""
+        with suppress(Refused):
+            running = sql("SELECT system_identifier FROM pg_control_system()")
+        status, free = PatroniNode.read().status(), shutil.disk_usage(DATA.parent).free
+        return MemberState(any(DATA.glob("*")), running, is_healthy(status), free)
+
+
+@dataclass(frozen=True)
+class ReadRebuildProgress(RebuildCall[str]):
+    """Describes the progress of the restore on this host, or else of the replica that Patroni is creating."""
+
+    def run(self, _: Channel, /) -> str:
+        if COPY.exists():
+            return find_replayed_segment(LOG) or f"{count_bytes(COPY, TABLESPACES) >> 20} MB"
+        size = f"{count_bytes(DATA, *DATA.parent.glob('tablespaces-*')) >> 20} MB"
+        if (segment := find_recovery_segment()) is None:
+            return size
+        return f"{size}, WAL {segment >> 8:X}/{segment & 255:02X}000000"
+
+
+@dataclass(frozen=True)
+class UnpackBackup(RebuildCall[str]):
+    """Restores a backup next to the data directory, unless already done. The reply is its last transaction's time."""
+
+    repository: str
+    order: ReplayOrder
+
+    def run(self, _: Channel, /) -> str:
+        with LOCK.open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # an earlier run continues even if its controller was killed
+            with suppress(FileNotFoundError, ValueError):
+                if (result := json.loads(RESULT.read_text()))["order"] == asdict(self) and COPY.exists():
+                    return str(result["last_transaction"])
             discard_copy()
-            raise
-        RESULT.write_text(json.dumps(result))
-        return result
+            try:
+                restore(self.repository, self.order)
+                last = replay(self.repository, self.order)
+            except (Refused, Failed):
+                discard_copy()
+                raise
+            RESULT.write_text(json.dumps({"order": asdict(self), "last_transaction": last}))
+            return last
 
 
 def discard_copy() -> None:
@@ -102,28 +121,26 @@ def pgbackrest(repository: str, stanza: str) -> list[str]:
     ]
 
 
-def restore(request: dict[str, Any]) -> None:
-    need, free = request["size"] * 6 // 5 + RESERVE, shutil.disk_usage(DATA.parent).free
+def restore(repository: str, request: ReplayOrder) -> None:
+    need, free = request.size * 6 // 5 + RESERVE, shutil.disk_usage(DATA.parent).free
     if free < need:
         raise Refused(f"{DATA.parent} has {free >> 20} MB free and {need >> 20} MB are needed: raise volume_gb")
     # The original locations hold the data that are kept, or are gone with the host. Replicas use the same new path.
     tablespaces = DATA.with_name(f"tablespaces-{time.time_ns()}")
     run("mkdir", "-m", "700", FOLDER, COPY)
     TABLESPACES.symlink_to(tablespaces)
-    options = f"--set={request['label']}", f"--tablespace-map-all={tablespaces}", f"--process-max={RESTORE_PROCESSES}"
-    argv = [*AS_POSTGRES, *pgbackrest(request["repository"], request["stanza"]), *options, "restore"]
+    options = f"--set={request.label}", f"--tablespace-map-all={tablespaces}", f"--process-max={RESTORE_PROCESSES}"
+    argv = [*AS_POSTGRES, *pgbackrest(repository, request.stanza), *options, "restore"]
     run_while_progressing(argv, lambda: count_bytes(COPY, tablespaces))
 
 
-def replay(request: dict[str, Any]) -> str:
+def replay(repository: str, request: ReplayOrder) -> str:
     """Replay WAL on the restored copy, promote it and stop it; the server listens only on a private socket.
 
     Raises Refused if the replay ends before the end of the archive.
     """
     server = f"host={FOLDER} dbname=postgres"
-    fetch = (
-        f"{shlex.join(pgbackrest(request['repository'], stanza))} archive-get %f %p" for stanza in request["stanzas"]
-    )
+    fetch = (f"{shlex.join(pgbackrest(repository, stanza))} archive-get %f %p" for stanza in request.stanzas)
     settings = {
         "listen_addresses": "",
         "unix_socket_directories": str(FOLDER),
@@ -133,8 +150,8 @@ def replay(request: dict[str, Any]) -> str:
         # With no archive_command, the new timeline's history file stays queued until Patroni's server archives it.
         "archive_mode": "on",
         "restore_command": " || ".join(fetch),
-        "recovery_target_time": request["at"],
-        "recovery_target_timeline": request["target_timeline"],
+        "recovery_target_time": request.at,
+        "recovery_target_timeline": request.target_timeline,
         "recovery_target_action": "promote",
     }
     (FOLDER / "postgresql.conf").write_text("".join(f"{name} = '{value}'\n" for name, value in settings.items()))
@@ -150,9 +167,9 @@ def replay(request: dict[str, Any]) -> str:
     replay_wal(COPY, LOG, {"config_file": FOLDER / "postgresql.conf"}, is_promoted)
     end, _, last = sql("SELECT pg_last_wal_replay_lsn(), pg_last_xact_replay_timestamp()", server).partition("|")
     # PostgreSQL treats a segment that it cannot fetch as the end of the archive.
-    if not request["at"] and parse_lsn(end) <= parse_segment(request["segment"]) * SEGMENT_BYTES:
+    if not request.at and parse_lsn(end) <= parse_segment(request.segment) * SEGMENT_BYTES:
         raise Refused(
-            f"the replay ended at {end}, before segment {request['segment']}; its last transaction is of {last or '-'}."
+            f"the replay ended at {end}, before segment {request.segment}; its last transaction is of {last or '-'}."
             " Repeat it, name the other repository with --from, or an earlier time with --at"
         )
     sql(WRITE_PARTNER.format("DEFAULT"), server)  # The DR standby of that time is re-created, so nothing waits for it.
@@ -160,61 +177,60 @@ def replay(request: dict[str, Any]) -> str:
     return last
 
 
-def set_aside(stamp: str) -> list[str]:
-    """Move the data of a stopped server, and its unsent WAL, to a `kept-<stamp>` directory."""
-    kept = DATA.with_name(f"kept-{stamp}")
-    kept.mkdir(mode=0o700, exist_ok=True)
-    shutil.chown(kept, "postgres", "postgres")
-    # The queued WAL may have the same timeline number as the restored cluster.
-    for file in ARCHIVE_QUEUE.glob("*/*"):
-        (kept / file.parent.name).mkdir(exist_ok=True)
-        with suppress(FileNotFoundError):
-            file.rename(kept / file.parent.name / file.name)
-    if any(DATA.glob("*")):
-        DATA.rename(kept / DATA.name)
-    REWIND_MARKER.unlink(missing_ok=True)
-    run("sync", DATA.parent, kept)
-    if any(kept.iterdir()):
-        return [str(kept)]
-    kept.rmdir()
-    return []
+@dataclass(frozen=True)
+class SetDataAside(RebuildCall[list[str]]):
+    """Moves the data of a stopped server, and its unsent WAL, to a `kept-<stamp>` directory."""
+
+    stamp: str
+
+    def run(self, _: Channel, /) -> list[str]:
+        kept = DATA.with_name(f"kept-{self.stamp}")
+        kept.mkdir(mode=0o700, exist_ok=True)
+        shutil.chown(kept, "postgres", "postgres")
+        # The queued WAL may have the same timeline number as the restored cluster.
+        for file in ARCHIVE_QUEUE.glob("*/*"):
+            (kept / file.parent.name).mkdir(exist_ok=True)
+            with suppress(FileNotFoundError):
+                file.rename(kept / file.parent.name / file.name)
+        if any(DATA.glob("*")):
+            DATA.rename(kept / DATA.name)
+        REWIND_MARKER.unlink(missing_ok=True)
+        run("sync", DATA.parent, kept)
+        if any(kept.iterdir()):
+            return [str(kept)]
+        kept.rmdir()
+        return []
 
 
-def reset_store(system: str, *members: str) -> None:
-    """Delete the Patroni cluster's keys in etcd.
+@dataclass(frozen=True)
+class ResetClusterKeys(RebuildCall[None]):
+    """Deletes the Patroni cluster's keys through one of these etcd `members`.
 
-    If the system identifier `system` is given, the cluster stays marked as initialized, so that no empty node
-    bootstraps a new cluster.
+    If the `system` identifier is given, the cluster stays marked as initialized, so that no empty node bootstraps a
+    new cluster.
     """
-    prefix = f"/service/{PatroniNode.read().scope}/"
-    initialize_key, end = f"{prefix}initialize", f"{prefix[:-1]}0"
-    spans = [(prefix, initialize_key), (f"{initialize_key}\0", end)] if system else [(prefix, end)]
-    requests = [build_delete_op(build_range(first, last)) for first, last in spans]
-    if system:
-        requests.append(build_put_op(initialize_key, system))
-    if not any(query_member(member, "kv/txn", {"success": requests}).get("succeeded") for member in members):
-        raise Refused("the cluster's etcd accepts no writes: see `govcloud status`")
+
+    system: str
+    members: list[str]
+
+    def run(self, _: Channel, /) -> None:
+        prefix = f"/service/{PatroniNode.read().scope}/"
+        initialize_key, end = f"{prefix}initialize", f"{prefix[:-1]}0"
+        spans = [(prefix, initialize_key), (f"{initialize_key}\0", end)] if self.system else [(prefix, end)]
+        requests = [build_delete_op(build_range(first, last)) for first, last in spans]
+        if self.system:
+            requests.append(build_put_op(initialize_key, self.system))
+        if not any(query_member(member, "kv/txn", {"success": requests}).get("succeeded") for member in self.members):
+            raise Refused("the cluster's etcd accepts no writes: see `govcloud status`")
 
 
-def install() -> None:
-    """Make the restored copy the data directory; the old data were set aside before."""
-    if systemctl("show", "--value", "--property=MainPID", "patroni") != "0":
-        raise Refused("Patroni was started meanwhile")
-    COPY.rename(DATA)
-    run("sync", DATA.parent)
-    shutil.rmtree(FOLDER)
+@dataclass(frozen=True)
+class InstallCopy(RebuildCall[None]):
+    """Makes the restored copy the data directory; the old data were set aside before."""
 
-
-def main(verb: str, *argv: str) -> int:
-    os.chdir("/")
-    verbs: tuple[Callable[..., Any], ...] = (look, progress, unpack, set_aside, reset_store, install)
-    try:
-        print(json.dumps({function.__name__: function for function in verbs}[verb](*argv)))
-    except (Refused, Failed, OSError) as why:
-        print(why, file=sys.stderr)
-        return 2
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    def run(self, _: Channel, /) -> None:
+        if systemctl("show", "--value", "--property=MainPID", "patroni") != "0":
+            raise Refused("Patroni was started meanwhile")
+        COPY.rename(DATA)
+        run("sync", DATA.parent)
+        shutil.rmtree(FOLDER)

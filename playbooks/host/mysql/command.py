@@ -1,16 +1,13 @@
 """`govcloud-mysql ACTION [JSON]`: what Ansible, the controller and operators run on a MySQL host.
 
-Each action prints one line of JSON with a `result` or an `error`, after `progress` lines if it takes long.
+Each action prints one line of JSON with a `result` or an `error`.
 """
 
 from __future__ import annotations
 
 import json
-import os
-import signal
 import subprocess
 import sys
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -21,7 +18,7 @@ from typing import Any
 import pymysql
 
 from playbooks.host.files import hold_lock, set_marker
-from playbooks.host.mysql import accounts, copies, group, install, member, records, restore, scratch
+from playbooks.host.mysql import accounts, copies, group, install, member, records, restore
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import UNIT, Settings, ToolFailed, load_settings, write_record
@@ -30,7 +27,7 @@ from playbooks.host.systemd import systemctl
 
 IDLE_TIMEOUT_S = 180
 """How long a wait for the group may go without any member receiving or copying data."""
-PROGRESS_INTERVAL_S, MAX_POLL_INTERVAL_S = 3, 6
+MAX_POLL_INTERVAL_S = 6
 
 
 def _wait_for(settings: Settings, find_obstacle: Callable[[dict[str, MemberStatus]], str]) -> dict[str, MemberStatus]:
@@ -136,7 +133,6 @@ def take_over(settings: Settings) -> None:
         records.WAS_RUNNING.touch()
 
 
-LONG_ACTIONS = restore.ACTIONS | copies.ACTIONS
 ACTIONS: dict[str, Callable[..., Any]] = {
     "status": show_status,
     "install": install.install_program,
@@ -148,37 +144,22 @@ ACTIONS: dict[str, Callable[..., Any]] = {
     "hold": hold,
     "release": release,
     "take-over": take_over,
+    "backup": restore.back_up,
     "dump": copies.dump,
-    **LONG_ACTIONS,
+    "load": copies.load,
 }
-
-
-def _report_progress(action: str, done: threading.Event) -> None:
-    """Print progress lines. Interrupt the action if nobody reads them, and a restore test if a real restore waits."""
-    with suppress(OSError):
-        while not (action == "rehearse" and scratch.is_claimed()):
-            if done.wait(PROGRESS_INTERVAL_S):
-                return
-            os.write(sys.stdout.fileno(), f"{json.dumps({'progress': restore.describe_progress(action)})}\n".encode())
-    signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
 
 
 def main(argv: list[str]) -> int:
     if not 0 < len(argv) < 3 or argv[0] not in ACTIONS:
         sys.exit(f"usage: govcloud-mysql {'|'.join(ACTIONS)} [JSON]")
-    done, answer = threading.Event(), dict[str, Any]()
+    answer: dict[str, Any] = {}
     try:
-        if argv[0] in LONG_ACTIONS:
-            signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job inherits that it is ignored
-            threading.Thread(target=_report_progress, args=(argv[0], done), daemon=True).start()
         answer["result"] = ACTIONS[argv[0]](load_settings(), **json.loads(argv[1]) if argv[1:] else {})
     except ToolFailed as error:
         answer = {"error": error.code, "detail": error.detail}
     except (pymysql.Error, OSError) as error:
         answer = {"error": "server", "detail": str(error)[:600]}
-    except KeyboardInterrupt:
-        answer = {"error": "interrupted", "detail": "it was interrupted"}
-    done.set()
     print(json.dumps(answer), flush=True)
     if "error" in answer:
         print(answer["detail"], file=sys.stderr)

@@ -1,12 +1,11 @@
-"""The actions of `govcloud-mysql` with which a test failover copies databases from the DR member to a test server."""
+"""Copies databases from the DR member to a server of a test failover."""
 
 from __future__ import annotations
 
 import os
 import sys
 import time
-from collections.abc import Callable
-from typing import Any
+from dataclasses import dataclass
 
 from playbooks.host.mysql import backup, scratch
 from playbooks.host.mysql.accounts import read_sizes
@@ -23,8 +22,16 @@ DUMP_OPTIONS = (
 )  # fmt: skip
 
 
-def describe(settings: Settings, *, restored: bool = False) -> dict[str, Any]:
-    """Return the tables and bytes of each database, and this member's lag. Outside the group, that is unknown."""
+@dataclass(frozen=True)
+class ServerContents:
+    """The `tables` and `bytes` of each database, and the member's lag. Outside the group, that is unknown."""
+
+    databases: dict[str, dict[str, int]]
+    lag_s: float | None
+    is_serving: bool
+
+
+def describe(settings: Settings, *, restored: bool) -> ServerContents:
     own = ask_agents({settings.name: settings.members[settings.name]}).get(settings.name)
     with Server(scratch.SCRATCH_SOCKET if restored else SOCKET) as server:
         sizes = read_sizes(server)
@@ -33,7 +40,7 @@ def describe(settings: Settings, *, restored: bool = False) -> dict[str, Any]:
             for (name,) in server.run("SHOW DATABASES")
         }
     lag_s = own.lag_s if own and own.state == ONLINE and own.has_majority else None
-    return {"databases": databases, "lag_s": lag_s, "is_serving": bool(own and own.is_serving)}
+    return ServerContents(databases, lag_s, bool(own and own.is_serving))
 
 
 def restore_newest(settings: Settings) -> float:
@@ -60,6 +67,3 @@ def load(settings: Settings, database: str) -> None:
         feed_client(SOCKET, user, database, sys.stdin.buffer, "load", settings.passwords[database])
     except ToolFailed as error:
         raise ToolFailed(error.code, error.detail.partition(":")[0]) from None  # the rest can quote rows
-
-
-ACTIONS: dict[str, Callable[..., Any]] = {"describe": describe, "restore-newest": restore_newest, "load": load}

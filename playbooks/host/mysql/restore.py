@@ -1,20 +1,17 @@
-"""The actions of `govcloud-mysql` that back up, restore and load databases. They run on the primary."""
+"""Backs up, restores and loads databases, on the primary."""
 
 from __future__ import annotations
 
-import shutil
 import sys
-from collections.abc import Callable, Iterator
-from dataclasses import asdict
+from collections.abc import Iterator
 from typing import Any
 
-from playbooks.host.mysql import accounts, backup, rehearsal, scratch, swap, tables
+from playbooks.host.mysql import accounts, backup, scratch, swap, tables
 from playbooks.host.mysql.dumps import load_dump
 from playbooks.host.mysql.gtids import subtract_gtids
 from playbooks.host.mysql.member import ask_agents
-from playbooks.host.mysql.progress import describe_phase
 from playbooks.host.mysql.server import Server
-from playbooks.host.mysql.settings import HOME, Database, Settings, ToolFailed, read_record, write_record
+from playbooks.host.mysql.settings import Database, Settings, ToolFailed, read_record, write_record
 
 Document = dict[str, Any]
 COMPARED = scratch.FOLDER / "compared.json"
@@ -23,11 +20,7 @@ RESTORED_AT = scratch.FOLDER / "restored-at.json"
 """The time that the temporary server was restored to. A loaded dump has none."""
 
 
-def describe_progress(action: str) -> Document | str:
-    return describe_phase() or f"{action}, {shutil.disk_usage(HOME).used >> 20:,} MiB on the volume"
-
-
-def _is_serving(settings: Settings) -> bool:
+def is_serving(settings: Settings) -> bool:
     return any(one.is_serving for one in ask_agents({settings.name: settings.members[settings.name]}).values())
 
 
@@ -42,7 +35,7 @@ def back_up(settings: Settings, *, only_first: bool = False) -> bool:
     """Back up if this is the primary, and return whether it did."""
     scratch.expire_scratch()
     backup.remove_leftovers()
-    if not _is_serving(settings):
+    if not is_serving(settings):
         return False
     try:
         with Server() as server:  # backups of an empty service would in time expire those of the lost one
@@ -52,10 +45,6 @@ def back_up(settings: Settings, *, only_first: bool = False) -> bool:
     finally:
         swap.recover_put_back()
     return is_due
-
-
-def list_backups(settings: Settings) -> list[Document]:
-    return [asdict(one) for one in backup.Repository(settings).list_snapshots() if one.kind == backup.BASE]
 
 
 def find_lost_history(settings: Settings) -> float | None:
@@ -113,7 +102,7 @@ def _read_input() -> Iterator[bytes]:
 
 
 def put_back(settings: Settings, database: str, table: str = "") -> list[str]:
-    if not _is_serving(settings):
+    if not is_serving(settings):
         raise ToolFailed("moved", "this server is no longer the primary")
     target = _find_database(settings, database)
     with scratch.claim_scratch(), Server() as live, Server(scratch.SCRATCH_SOCKET) as restored:
@@ -131,17 +120,5 @@ def clean_up(settings: Settings) -> None:
     """Remove the temporary server. The controller asks for that last, also after a put-back that was killed."""
     with scratch.claim_scratch():
         scratch.remove_scratch()
-    if _is_serving(settings):
+    if is_serving(settings):
         swap.recover_put_back()
-
-
-ACTIONS: dict[str, Callable[..., Any]] = {
-    "backup": back_up,
-    "backups": list_backups,
-    "lost-history": find_lost_history,
-    "compare": compare,
-    "rehearse": rehearsal.rehearse,
-    "inspect-dump": inspect_dump,
-    "put-back": put_back,
-    "remove-scratch": clean_up,
-}

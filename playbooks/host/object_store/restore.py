@@ -1,32 +1,31 @@
-"""Restores an account's objects from its history, for `govcloud restore`: ACTION ACCOUNT [OPTIONS AS JSON].
+"""Restores an account's objects from its history, for the calls in restore_calls.py.
 
-It prints lines of JSON: a `progress` every second, and then a `result` or an `error`. It stops when nobody reads them.
 Every object is replaced in one step, and the replaced one enters the history, so it is safe to stop and repeat.
 """
 
 from __future__ import annotations
 
 import json
-import os
 import re
 import secrets
 import shutil
-import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from hashlib import md5
 from itertools import groupby, islice
-from typing import Any
 
 import eventlet
 from swift.common.swob import Response
 from swift.common.utils import Timestamp, close_if_possible, monkey_patch
 
+from playbooks.host.calls import Channel, Failed, Progress
 from playbooks.host.object_store.accounts import ACCOUNT_PREFIX
 from playbooks.host.object_store.bucket_cache import cache_bucket_lookups
 from playbooks.host.object_store.client import StoreClient, StoreFailed
 from playbooks.host.object_store.folders import VERSION, WRITER
 from playbooks.host.object_store.history import MULTIPART_SIZE, PARTS_SUFFIX, get_upload_id
+from playbooks.host.object_store.restore_replies import CopiedFiles, FileComparison, FileHistory
 from playbooks.host.object_store.rings import forbid_handoff_writes, shorten_ring_reload
 from playbooks.host.object_store.settings import load_settings
 from playbooks.host.object_store.snapshot import EXAMPLES, TEST_BUCKET, File, Snapshot
@@ -51,25 +50,23 @@ class FileRestore:
         self._name, self._account, self._store = name, ACCOUNT_PREFIX + name, StoreClient()
         self._buckets: set[str] = set()
 
-    def describe(self) -> dict[str, Any]:
-        return read_history_state(self._store, self._name)
+    def describe(self) -> FileHistory:
+        return FileHistory(**read_history_state(self._store, self._name))
 
-    def compare(self, at: float, under: str) -> dict[str, Any]:
-        return {"began": time.time(), **self._read_snapshot(at, under).summarize()}
+    def compare(self, at: float, under: str) -> FileComparison:
+        return FileComparison(began=time.time(), **self._read_snapshot(at, under).summarize())
 
-    def put_back(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
-        """Bring back the missing files and, if allowed, the changed ones. `began` is the limit for `remove_new`."""
-        began, snapshot = time.time(), self._read_snapshot(at, under)
+    def put_back(self, at: float, under: str, *, may_overwrite: bool) -> CopiedFiles:
+        snapshot = self._read_snapshot(at, under)
         self._require_space(snapshot.sum_bytes("state != 'same'"))  # includes what `remove_new` will copy
         self._copy_back(snapshot, f"state = 'changed' AND {may_overwrite}")
-        return {"began": began, **self.progress}
+        return CopiedFiles(self.progress["files"])
 
-    def reconcile(self, at: float, under: str, *, may_overwrite: bool) -> dict[str, Any]:
-        """Repeat `put_back` after the databases were replaced. Later overwrites belong to the new rows, and stay."""
+    def reconcile(self, at: float, under: str, *, may_overwrite: bool) -> CopiedFiles:
         overwritten = f"state = 'changed' AND live_since < {time.time() + CLOCK_MARGIN_S}"
         self._copy_back(snapshot := self._read_snapshot(at, under), f"{overwritten} AND {may_overwrite}")
         unrestored = snapshot.list_files(f"{overwritten} AND NOT {may_overwrite}")
-        return {"unrestored": sum(1 for _ in unrestored), **self.progress}
+        return CopiedFiles(self.progress["files"], unrestored=sum(1 for _ in unrestored))
 
     def _copy_back(self, snapshot: Snapshot, overwritten: str) -> None:
         """Restore the missing files, and those that the SQL condition `overwritten` selects."""
@@ -80,8 +77,7 @@ class FileRestore:
             selected, now = f"{selected} AND NOT {kind}", f"{selected} AND {kind}"
             self._run_parallel(lambda file: self._copy(snapshot, file, file.path), snapshot.list_files(now))
 
-    def remove_new(self, at: float, under: str, until: float) -> dict[str, Any]:
-        """Move the files that were created between `at` and `until` to the history."""
+    def remove_new(self, at: float, under: str, until: float) -> FileHistory:
         snapshot, selected = self._read_snapshot(at, under), "state = 'new' AND live_since < ? AND path"
         is_part = f"substr(path, 1, instr(path, '/')) LIKE '%{PARTS_SUFFIX}/'"
         self._run_parallel(self._remove, snapshot.list_files(f"{selected} NOT LIKE '%/' AND NOT {is_part}", until))
@@ -92,7 +88,7 @@ class FileRestore:
         for directory in snapshot.list_files(f"{selected} LIKE '%/' ORDER BY path DESC", until):
             if len(list(islice(self._store.list_rows(self._account, *directory.path.split("/", 1)), 2))) < 2:
                 self._remove(directory)
-        return self.progress | self.describe()
+        return self.describe()
 
     def _is_upload_in_use(self, snapshot: Snapshot, upload: str) -> bool:
         """Return whether the multipart upload BUCKET+segments/NAME/ID is still open, or has become a live object."""
@@ -103,16 +99,14 @@ class FileRestore:
         path, _, upload_id = upload.replace(PARTS_SUFFIX, "", 1).rpartition("/")
         return get_upload_id(self._store.find_newest(f"{self._account}/{path}")) == upload_id
 
-    def copy_beside(self, at: float, under: str, directory: str) -> dict[str, Any]:
-        """Copy the files that have changed or gone since `at` into a directory of their bucket."""
+    def copy_beside(self, at: float, under: str, directory: str) -> CopiedFiles:
         snapshot = self._read_snapshot(at, under)
         self._require_space(snapshot.summarize()["bytes"])
         files = snapshot.list_files(f"state IN ('missing', 'changed') AND path NOT LIKE '%{PARTS_SUFFIX}/%'")
         self._run_parallel(lambda file: self._copy(snapshot, file, _move(file.path, directory), directory), files)
-        return self.progress
+        return CopiedFiles(self.progress["files"])
 
-    def rehearse(self) -> dict[str, Any]:
-        """Destroy and restore a test file, and verify a sample of files and versions in this site's replica."""
+    def rehearse(self) -> FileComparison:
         self._restore_test_file()
         self.progress |= {"files": 0, "bytes": 0}
         site, snapshot = StoreClient(is_site_only=True), self._read_snapshot(now := time.time(), "")
@@ -126,7 +120,7 @@ class FileRestore:
             damaged += [file.path for file in within if not self._is_intact(site, snapshot.locate(file))]
         same = self.progress["files"] - len(damaged)
         examples = dict.fromkeys(damaged[:EXAMPLES], "changed")
-        return {"same": same, "changed": len(damaged), "bytes": self.progress["bytes"], "examples": examples}
+        return FileComparison(same, len(damaged), self.progress["bytes"], examples)
 
     def _restore_test_file(self) -> None:
         name, content = secrets.token_hex(8), secrets.token_bytes(1024)
@@ -235,28 +229,24 @@ def _move(path: str, directory: str) -> str:
     return f"{bucket}/{directory}/{name}"
 
 
-def _print_progress(restore: FileRestore) -> None:
-    while True:
-        eventlet.sleep(1)
-        try:
-            print(json.dumps({"progress": restore.progress}), flush=True)
-        except BrokenPipeError:
-            os._exit(1)
-
-
-def main() -> None:
+@contextmanager
+def open_restore(name: str, channel: Channel) -> Iterator[FileRestore]:
+    """Prepare this process for Swift's code, and yield the actions on an account."""
     monkey_patch()
     cache_bucket_lookups()
     forbid_handoff_writes()
     shorten_ring_reload()
-    action, name, options = sys.argv[1:]
     restore = FileRestore(name)
-    eventlet.spawn(_print_progress, restore)
+
+    def report_progress() -> None:
+        while True:
+            eventlet.sleep(1)
+            counts = restore.progress
+            done = f"{counts['files']:,} ({counts['bytes'] >> 20:,} MiB) / {counts['listed']:,}"
+            channel.report(Progress("files", detail=done))
+
+    eventlet.spawn(report_progress)
     try:
-        print(json.dumps({"result": getattr(restore, action)(**json.loads(options))}))
+        yield restore
     except StoreFailed as error:
-        print(json.dumps({"error": error.code, "detail": str(error)}))
-
-
-if __name__ == "__main__":
-    main()
+        raise Failed(str(error), error.code) from error

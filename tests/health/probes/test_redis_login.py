@@ -16,7 +16,6 @@ import yaml
 import cli
 from commands.registration import run_cli
 from govcloud.parallel import NotReached
-from health.probes.host_commands import run_with_limits
 from health.probes.step_sender import EXEC_COMMAND
 from health.probes.transaction import Presence, TransactionProbe
 from playbooks.host.applications import command
@@ -25,6 +24,7 @@ from playbooks.host.applications.settings import Need
 from tests.dr_drills.pretence import unreachable
 from tests.health.tracker import INSTANCE, KEYS, PASSWORD, PROBE, Tracker, describe_tracker, serve_requests
 from tests.playbooks.host.applications.hosts import build_settings
+from tests.playbooks.host.local_calls import run_probe_here
 from tests.playbooks.host.local_hosts import require_files, wait_for
 from tests.ports import free_port
 
@@ -109,7 +109,7 @@ def test_login_gets_its_answer_from_the_host(cache, monkeypatch, middle, error):
 
     def run_on_host(_host, argv, stdin, seconds):
         if argv == EXEC_COMMAND:
-            return run_with_limits(json.loads(stdin)["argv"], "", seconds)
+            return run_probe_here(json.loads(stdin)["argv"], "", seconds)
         with monkeypatch.context() as patch, redirect_stdout(io.StringIO()) as output:
             patch.setattr("sys.argv", list(argv))
             patch.setattr("sys.stdin", io.StringIO(stdin))

@@ -19,7 +19,6 @@ import pytest
 from govcloud.parallel import NoAnswer, NotReached
 from govcloud.text import Text
 from health.probes import step_http
-from health.probes.host_commands import run_with_limits
 from health.probes.http_client import MAX_RESPONSE_BYTES, ProbeClient
 from health.probes.step_sender import EXEC_COMMAND, CommandFailed
 from health.probes.transaction import Presence, TransactionProbe, WriteReceipt
@@ -27,6 +26,7 @@ from inventories.certificates import create_ca
 from inventories.connections import Endpoint
 from tests.dr_drills.pretence import NOW, certified, unreachable
 from tests.health.tracker import DNS_NAME, INSTANCE, KEYS, PASSWORD, PROBE, Tracker, describe_tracker, serve_requests
+from tests.playbooks.host.local_calls import run_probe_here
 
 PRESENT, MISSING, UNKNOWN = Presence
 BuildProbe = Callable[..., TransactionProbe]
@@ -261,7 +261,7 @@ def test_command_steps_go_to_the_host_with_secrets_on_stdin(tmp_path: Path) -> N
 
     def run_on_host(host: str, argv: Sequence[str], stdin: str, seconds: float) -> str:
         assert (host, argv) == (INSTANCE.name, EXEC_COMMAND)
-        return run_with_limits(json.loads(stdin)["argv"], "", seconds)
+        return run_probe_here(json.loads(stdin)["argv"], "", seconds)
 
     file = tmp_path / "records"
     steps = {
@@ -303,9 +303,9 @@ def test_command_never_runs_without_a_managed_host() -> None:
 @pytest.mark.parametrize("code", ["import time; time.sleep(60)", "while True: print('x' * 99999)"])
 def test_program_that_hangs_or_floods_is_stopped(code: str) -> None:
     """A program that behaves gets its input and returns its output."""
-    assert run_with_limits(["cat"], "input", 5) == "input"
+    assert run_probe_here(["cat"], "input", 5) == "input"
     started = time.monotonic()
     with pytest.raises(CommandFailed):
-        run_with_limits([sys.executable, "-c", code], "", 1)
+        run_probe_here([sys.executable, "-c", code], "", 1)
 
     assert time.monotonic() - started < 5

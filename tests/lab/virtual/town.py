@@ -12,11 +12,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from govcloud.polling import poll
-from health.probes.host_commands import create_host_runner
+from health.probes.host_commands import run_probe_command
 from lab.down import tear_down_lab
 from lab.hosts import cgroups
 from lab.hosts.lookup import list_machines
 from lab.hosts.machine import LabMachine
+from playbooks.controller.connections import connect_hosts
 from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.serve.deployed_city import DeployedCity, require_lab
 
@@ -77,7 +78,7 @@ class Selection:
 
 class VirtualTown(ApplicationCity):
     def run_on(self, host: str, *argv: str) -> str:
-        return create_host_runner(self._open_inventory())(host, argv, "", 300.0).strip()
+        return run_probe_command(connect_hosts(self._open_inventory()), host, argv, "", 300.0).strip()
 
     def list_machines(self) -> dict[str, LabMachine]:
         return {one.spec.name: one for site in self.sites for one in list_machines(site.namespace, site.folder)}

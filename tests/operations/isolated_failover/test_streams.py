@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from pathlib import Path
 
@@ -10,16 +11,21 @@ import pytest
 from govcloud.errors import OutsideFailed
 from operations.isolated_failover import streams
 from operations.isolated_failover.postgresql import DatabaseSource
-from operations.isolated_failover.streams import pipe_commands, send_files
+from operations.isolated_failover.streams import HostCommand, pipe_commands, send_files
+from tests.playbooks.host.local_calls import LocalHosts
 
 MEGABYTE = ("head", "-c", "1000000", "/dev/zero")
+
+
+def here(*argv: str) -> HostCommand:
+    return HostCommand(LocalHosts(lambda: [sys.executable]), "host", argv)
 
 
 def test_pipe_delivers_everything_at_a_bounded_rate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The bound protects the production host that is read."""
     monkeypatch.setattr(streams, "MAX_BYTES_PER_SECOND", 5_000_000)
     began = time.monotonic()
-    assert pipe_commands(MEGABYTE, ("tee", str(tmp_path / "copy")), "db", lambda _: None) == 1_000_000
+    pipe_commands(here(*MEGABYTE), here("tee", str(tmp_path / "copy")), "db", lambda _: None)
     assert time.monotonic() - began >= 0.2
     assert (tmp_path / "copy").stat().st_size == 1_000_000
 
@@ -37,7 +43,7 @@ def test_pipe_fails_if_either_end_fails_or_stalls(source, target, monkeypatch: p
     """The error quotes no row."""
     monkeypatch.setattr(streams, "STALL_TIMEOUT_S", 0.1 if source[0] == "sleep" else 30)
     with pytest.raises(OutsideFailed) as caught:
-        pipe_commands(source, target, "db", lambda _: None)
+        pipe_commands(here(*source), here(*target), "db", lambda _: None)
     assert caught.value.code == "test-failover-copy-failed"
     assert "citizen" not in caught.value.what.en
 
@@ -45,7 +51,7 @@ def test_pipe_fails_if_either_end_fails_or_stalls(source, target, monkeypatch: p
 def test_sent_key_is_private_and_program_is_executable(tmp_path: Path) -> None:
     """Texts and local files arrive unchanged."""
     files = {"/etc/host.key": "密钥", "/usr/sbin/tool": Path(__file__), "/etc/ca.crt": ""}
-    send_files(("tar", "-x", "-m", "-p", "-C", str(tmp_path)), files, "host")
+    send_files(here("tar", "-x", "-m", "-p", "-C", str(tmp_path)), files, "host")
     assert [(tmp_path / path[1:]).stat().st_mode & 0o777 for path in files] == [0o600, 0o755, 0o644]
     assert (tmp_path / "etc/host.key").read_text(encoding="utf-8") == "密钥"
 

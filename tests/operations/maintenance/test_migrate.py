@@ -2,9 +2,8 @@
 
 import os
 import signal
-from contextlib import nullcontext
 from types import SimpleNamespace
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -14,6 +13,7 @@ from govcloud.text import Text
 from operations.maintenance import migrate
 from tests.lab.serve.year import YEAR
 from tests.playbooks.host.database.application_databases import build_topology
+from tests.playbooks.host.local_calls import build_service
 from tests.stacks import small
 from tests.stacks.store.operators import CLOUD, Operator
 from topology.load import load_cloud
@@ -27,12 +27,11 @@ def test_second_machine_is_refused_until_ctrl_c(tmp_path, monkeypatch):
         monkeypatch.setenv(name, value)
     cloud = load_cloud(YEAR)
     cloud = cloud.model_copy(update={"services": {**cloud.services, "newer": cloud.services["records"]}})
-    service = SimpleNamespace(home=get_state_directory(CLOUD, os.environ), find_primary=lambda: "host")
-    monkeypatch.setattr(migrate, "load_cloud", lambda _: cloud)
+    deployed = SimpleNamespace(cloud=cloud, home=get_state_directory(CLOUD, os.environ), note=print)
     monkeypatch.setattr(migrate, "require_dependency", lambda *_: "records")
-    monkeypatch.setattr(migrate, "open_service", lambda *_: nullcontext(service))
+    monkeypatch.setattr(migrate, "find_primary", lambda _: "host")
 
-    with migrate.open_databases(YEAR, "permits", "newer", lambda _: None):
+    with migrate.open_databases(deployed, "permits", "newer"):
         assert "govcloud migrate" in second.work()
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)
@@ -41,17 +40,11 @@ def test_second_machine_is_refused_until_ctrl_c(tmp_path, monkeypatch):
 
 def test_failed_copy_gets_a_hint_that_fits_its_outcome(monkeypatch):
     """An unknown outcome has its own hint, and neither hint names an option of `govcloud restore`."""
-    service = SimpleNamespace(
-        run_tool=lambda *_, **__: "absent",
-        build_tool_command=lambda *_: ["echo", '{"snapshot": "1", "tables": {}}'],
-        note=print,
-    )
-    database = migrate.MigrationDatabase(service, "host", "permits")
-    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
+    database = migrate.MigrationDatabase(build_service(MagicMock()), "host", "permits")
     hints = set()
     for kind in (OutsideFailed, OutcomeUnknown):
         error = kind(Text("lost", "中断"), fix=Text("--put-back", "--put-back"))
-        monkeypatch.setattr(migrate, "transfer_dump", Mock(side_effect=error))
+        monkeypatch.setattr(migrate, "relay_script", Mock(side_effect=error))
         with pytest.raises(kind) as raised:
             migrate.copy_snapshot(database, database)
         hints.add(raised.value.fix.en)

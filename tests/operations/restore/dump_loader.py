@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
@@ -14,6 +12,7 @@ import pytest
 from operations.restore import postgresql_dumps
 from operations.restore.dump_files import DumpOptions
 from playbooks.host.backup.restore_tables import Server
+from tests.operations.restore.local_service import connect_to_server
 from tests.operations.restore.test_application_database import OWN, point_tools_at
 from tests.playbooks.host.database.application_databases import (
     SharedCluster,
@@ -21,6 +20,7 @@ from tests.playbooks.host.database.application_databases import (
     derive_variables,
     shared_cluster,
 )
+from tests.playbooks.host.local_calls import build_service
 
 
 class DumpLoader:
@@ -28,7 +28,7 @@ class DumpLoader:
 
     def __init__(self, cluster: SharedCluster, server: Server) -> None:
         self.cluster, self.server = cluster, server
-        self.command = [sys.executable, "-m", "playbooks.host.backup.restore_migrate", "import_dump", server.socket]
+        self.hosts = connect_to_server(server.socket)
 
     def deploy(self, needs: dict[str, dict]) -> None:
         self.cluster.deploy(build_declaration(derive_variables(needs)))
@@ -38,14 +38,13 @@ class DumpLoader:
 
     def load(self, dump, database: str = OWN, limit: int = 1 << 32, review=print, **options):
         """Return the findings and the change. `options` are those of DumpOptions."""
-        service = SimpleNamespace(
-            name="db", note=print, find_primary=lambda: "db-1", build_tool_command=lambda *_: self.command
-        )
+        service = build_service(self.hosts)
         chunks = (dump[at : at + 50_001] for at in range(0, len(dump), 50_001)) if isinstance(dump, bytes) else dump
         for (kept,) in self.cluster.server.admin("SELECT datname FROM pg_database WHERE datname ~ '_kept_'"):
             self.cluster.server.admin(f"DROP DATABASE {kept} WITH (FORCE)")
         with pytest.MonkeyPatch.context() as patch, ExitStack() as stack:
             patch.setattr(postgresql_dumps, "find_size_limit", lambda *_: limit)
+            patch.setattr(postgresql_dumps, "require_primary", lambda _: "db-1")
             compared, findings = postgresql_dumps.compare_dump(
                 service, database, chunks, report := Mock(changes=[]), stack, DumpOptions(**options)
             )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import signal
@@ -18,57 +17,68 @@ import pytest
 
 from govcloud.text import Text
 from inventories.certificates import create_ca, issue_certificate
-from operations.restore import postgresql
-from operations.restore.plan import BaseBackup
+from operations.restore import postgresql, postgresql_hosts, scratch
+from operations.restore.postgresql_transfer import copy_to_primary
 from operations.restore.request import RestoreRequest
 from operations.restore.scratch import ScratchCopy
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
 from tests.playbooks.host.backup.backup_site import ACCOUNT, BackupSite, backup_site
-from tests.playbooks.host.programs import write_programs
+from tests.playbooks.host.local_calls import LocalHosts, build_service, install_programs
+
+
+class SiteHosts(LocalHosts):
+    """The hosts of a `BackupSite`, with a stand-in for systemd. `restores` counts the restored clusters."""
+
+    def __init__(self, site: BackupSite) -> None:
+        super().__init__(
+            lambda: [
+                "/usr/sbin/runuser",
+                "-u",
+                "postgres",
+                "--",
+                "env",
+                "-i",
+                *self._list_variables(),
+                "/usr/bin/python3",
+            ]
+        )
+        self._site, self._units, self.restores = site, dict[str, subprocess.Popen[bytes]](), 0
+
+    def _list_variables(self) -> list[str]:
+        return [f"{name}={value}" for name, value in self._site.environment.items()]
+
+    def run(self, host: str, argv: Sequence[str], seconds: float, stdin: str = "") -> str:
+        if argv[0] != "systemctl":
+            return super().run(host, argv, seconds, stdin)
+        name, site = argv[2].split("@")[1], self._site
+        if argv[1] == "start":
+            self.restores += 1
+            serve = ["/usr/bin/python3", f"{site.folder}/bin/restore_scratch.py", "serve", name]
+            self._units[name] = subprocess.Popen(serve, env=site.environment, cwd="/", process_group=0, **ACCOUNT)
+            return ""
+        with self._units.pop(name) as unit, suppress(ProcessLookupError):
+            os.killpg(unit.pid, signal.SIGQUIT)
+            unit.kill()
+        shutil.rmtree(site.folder / "scratch" / name, ignore_errors=True)
+        return ""
 
 
 class LocalService:
-    """A `RestoreService` whose primary and repository are this machine. `restores` counts the restored clusters."""
+    """A `RestoreService` whose primary and repository are this machine."""
 
-    name, cloud, home, stanzas = "db", None, None, {"store": ["db"]}
-    kind = "postgresql"
-    fleet = SimpleNamespace(
-        get_host=lambda _: SimpleNamespace(address="127.0.0.1", backup=SimpleNamespace(stanza="db"))
-    )
-    inventory = SimpleNamespace(registry=SimpleNamespace(of_kind=lambda _: ()))
+    name, kind, repository, cloud = "db", "postgresql", "", None
 
     def __init__(self, site: BackupSite) -> None:
-        self.site, self.hosts, self.restores, self.notes = site, self, 0, list[str]()
-        self._units: dict[str, subprocess.Popen[bytes]] = {}
+        self.site, self.hosts, self.notes = site, SiteHosts(site), list[str]()
+        self.deployed = build_service(self.hosts).deployed
 
     def note(self, text: Text) -> None:
         self.notes.append(text.en)
 
-    def find_primary(self) -> str:
-        return "primary"
-
-    def list_backups(self) -> dict[str, list[BaseBackup]]:
-        return {"store": [BaseBackup(**entry) for entry in self.run_tool("store", "scratch", "backups", "db")]}
-
-    def build_tool_command(self, _: str, tool: str, *argv: str) -> list[str]:
-        environment = (f"{name}={value}" for name, value in self.site.environment.items())
-        script = f"{self.site.folder}/bin/restore_{tool}.py"
-        return ["runuser", "-u", "postgres", "--", "env", *environment, "/usr/bin/python3", script, *argv]
-
-    def run_tool(self, _: str, tool: str, *argv: str, seconds: float = 0) -> Any:
-        return json.loads(self.site.run("/usr/bin/python3", f"{self.site.folder}/bin/restore_{tool}.py", *argv))
-
-    def run(self, _: str, argv: Sequence[str], __: float) -> None:
-        """Stand in for systemd."""
-        name = argv[2].split("@")[1]
-        if argv[1] == "start":
-            self.restores += 1
-            serve = ["/usr/bin/python3", f"{self.site.folder}/bin/restore_scratch.py", "serve", name]
-            self._units[name] = subprocess.Popen(serve, env=self.site.environment, cwd="/", process_group=0, **ACCOUNT)
-            return
-        with self._units.pop(name) as unit, suppress(ProcessLookupError):
-            os.killpg(unit.pid, signal.SIGQUIT)
-            unit.kill()
-        shutil.rmtree(self.site.folder / "scratch" / name, ignore_errors=True)
+    def list_backups(self: Any) -> Any:
+        return postgresql_hosts.list_backups(self)
 
     def query(self, database: str, *statements: str) -> str:
         return self.site.sql(f"\\c {database}", *statements)
@@ -97,30 +107,29 @@ def prepare_transfers(folder: Path) -> dict[str, object]:
     return {"/etc/govcloud/tls": folder / "tls", "range(8433, 8437)": "[0]"}
 
 
-class OneServer:
-    """A `RestoreService` whose restored copy is another database of the live server, which PGPORT names."""
+def connect_to_server(socket: str, **environment: str) -> LocalHosts:
+    """Return hosts whose live server is at `socket`. The socket of a restored copy stands for another database there."""
+    if not (programs := Path(socket, "programs")).exists():
+        changes = {
+            "/var/run/postgresql": socket,
+            "LARGE_TABLE_BYTES = 8 << 20": "LARGE_TABLE_BYTES = 64 << 10",
+            "SLICE_BYTES = 128 << 20": "SLICE_BYTES = 128 << 10",
+            "= self.request, Server(self.socket)": "= replace(self.request, database=self.socket), Server()",
+            "SILENCE_SECONDS = 5.0, 60.0": "SILENCE_SECONDS = map(float, os.environ.get('PACE', '5 60').split())",
+        }
+        install_programs(programs, prepare_transfers(Path(socket)) | changes)
+    return LocalHosts.with_programs(programs, **environment)
 
-    fleet, note = LocalService.fleet, print
+
+class OneServer:
+    """A service whose restored copy is another database of the live server, which PGPORT names."""
 
     def __init__(self, socket: str) -> None:
-        self.socket, self.programs = socket, Path(socket, "programs")
-        if not self.programs.exists():
-            changes = {
-                "/var/run/postgresql": socket,
-                "LARGE_TABLE_BYTES = 8 << 20": "LARGE_TABLE_BYTES = 64 << 10",
-                "SLICE_BYTES = 128 << 20": "SLICE_BYTES = 128 << 10",
-                'Server(request["socket"]), request["database"]': 'Server(), request["socket"]',
-                "SILENCE_SECONDS = 60": "SILENCE_SECONDS = int(os.environ.get('SILENCE', 60))",
-                "MEASURE_SECONDS = 5.0": "MEASURE_SECONDS = float(os.environ.get('MEASURE', 5))",
-            }
-            write_programs(self.programs, prepare_transfers(Path(socket)) | changes)
+        self.hosts, self.notes = connect_to_server(socket), list[Text]()
+        self.service = build_service(self.hosts, note=self.notes.append)
 
-    def build_tool_command(self, _: str, tool: str, *argv: str) -> list[str]:
-        return ["/usr/bin/python3", f"{self.programs}/restore_{tool}.py", *argv]
-
-    def copy(self: Any, source: str, request: dict[str, Any], primary: str = "primary") -> list[str]:
-        """Load from the database `source`, whose name takes the place of the restored copy's socket."""
-        return postgresql.copy_to_primary(self, ScratchCopy("store", source, ""), primary, request)
+    def copy(self, source: str, change: PutBack, primary: str = "primary") -> list[str]:
+        return copy_to_primary(self.service, ScratchCopy("store", source, ""), primary, change)
 
 
 @contextmanager
@@ -134,11 +143,13 @@ def open_local_service(replaced: Mapping[str, object] | None = None) -> Iterator
             "/etc/pgbackrest/pgbackrest.conf": site.settings,
             "/etc/pgbackrest/conf.d": site.folder / "seals",
         }
-        write_programs(site.folder / "bin", {"RESERVE_PERCENT = 6": "RESERVE_PERCENT = 0", **moved, **(replaced or {})})
-        site.run("/usr/bin/python3", "-m", "compileall", "-q", site.folder / "bin/playbooks", as_root=True)
+        install_programs(
+            site.folder / "bin", {"RESERVE_PERCENT = 6": "RESERVE_PERCENT = 0", **moved, **(replaced or {})}
+        )
         site.run("mkdir", site.folder / "scratch")
         _encrypt_repository(site)
-        patch.setattr("operations.restore.host_program.ssh_environment", lambda: {"PATH": "/usr/sbin:/usr/bin"})
+        for module in (postgresql, postgresql_hosts, scratch):
+            patch.setattr(module, "list_stanzas", lambda _: {"store": ["db"]})
         yield LocalService(site)
 
 

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import json
-import os
-import sys
 from dataclasses import replace
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -18,16 +16,26 @@ from govcloud.home import get_state_directory
 from operations.restore import application, postgresql, run
 from operations.restore.report import RestoreReport
 from operations.restore.scratch import ScratchCopy
+from playbooks.controller.calls import decode_reply
+from playbooks.host.backup.restore_survey import DatabaseSurvey
+from playbooks.host.object_store import restore_calls
 from tests.inventories import clouds
 from tests.lab.serve.approvers import create_approvers
 from tests.operations.restore.test_plan import AT, survey
+from tests.playbooks.host.local_calls import build_service
 
 DIFFERENT = {"same": 1, "changed": 1, "missing": 1, "new": 0, "changes": 2, "overwrites": True, "bytes": 9}
-RESULT = {**DIFFERENT, "examples": {"data/张三.pdf": "missing"}, "began": 7.0, "limit": 10, "files": 2}
+RESULT = {**DIFFERENT, "examples": {"data/张三.pdf": "missing"}, "began": 7.0, "limit": 10, "earliest": 1, "files": 2}
+ACTIONS = {
+    restore_calls.CompareFiles: "compare",
+    restore_calls.PutBackFiles: "put_back",
+    restore_calls.ReconcileFiles: "reconcile",
+    restore_calls.RemoveNewFiles: "remove_new",
+}
 
 
 class Hosts:
-    """Stands in for `RestoreService`. `answers` replaces what a host's file program prints; `steps` are the calls."""
+    """Stands in for `RestoreService`, its cloud and its hosts. `answers` replaces a host's reply; `steps` are the calls."""
 
     name, digest, repository = "roads-cases", "0" * 64, ""
 
@@ -37,20 +45,18 @@ class Hosts:
         data["departments"]["roads"]["applications"] = {
             "cases": {"template": "office", "tier": "critical", "count": 0, "needs": needs}
         }
-        self.inventory = SimpleNamespace(registry=clouds.hosts(data))
-        self.cloud, self.path = self.inventory.registry.cloud, folder / "city.yaml"
+        self.registry, self.deployed, self.hosts = clouds.hosts(data), self, self
+        self.cloud, self.path = self.registry.cloud, folder / "city.yaml"
         self.home = get_state_directory(self.cloud.name, {"GOVCLOUD_HOME": str(folder)})
         self.steps, self.answers, self.note = list[str](), dict[str, Any](), print
         self.path.touch()
 
     def select_database(self, name: str) -> Any:
-        tools = {"run_tool": lambda host, *_, **__: survey(checksum=host), "build_tool_command": lambda *argv: argv}
-        return SimpleNamespace(name=name, note=print, kind="postgresql", find_primary=lambda: "primary", **tools)
+        return build_service(Mock(call=lambda *_: True), name)
 
-    def build_ssh_command(self, host: str, *argv: str) -> list[str]:
-        self.steps.append(f"{argv[3]} {host}")
-        answer = self.answers.get(self.steps[-1], {"result": RESULT})
-        return [sys.executable, "-c", f"print({json.dumps(answer)!r})" if answer else "exit('Connection timed out')"]
+    def perform(self, host: str, call: Any, _show: object) -> Any:
+        self.steps.append(f"{ACTIONS[type(call)]} {host}")
+        return decode_reply(host, call, json.dumps(self.answers.get(self.steps[-1], {"reply": RESULT})) + "\n")
 
     def restore(self, **options: Any) -> RestoreReport:
         self.steps.clear()
@@ -68,11 +74,11 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
     made = Hosts(tmp_path)
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
+    monkeypatch.setattr(postgresql, "list_stanzas", print)
     monkeypatch.setattr(postgresql, "_flush_wal", lambda *_: "head")
     monkeypatch.setattr(postgresql, "_open_first_scratch_copy", lambda *_: ScratchCopy("store", "socket", "1F"))
     monkeypatch.setattr(
-        postgresql, "_ask_both_sides", lambda *_: [{"db": {"tables": survey(checksum=one)["db"]}} for one in "ab"]
+        postgresql, "_ask_both_sides", lambda *_: [{"db": DatabaseSurvey(survey(checksum=one)["db"])} for one in "ab"]
     )
     monkeypatch.setattr(postgresql, "copy_to_primary", lambda *_: made.steps.append("database") or [])
     return made
@@ -106,9 +112,9 @@ def test_files_come_back_before_the_rows_and_leave_after_them(hosts: Hosts) -> N
 )
 def test_files_that_were_the_same_are_compared_again_after_the_rows(hosts: Hosts, found, code, states) -> None:
     """Users can delete one while the database is loaded."""
-    server = hosts.inventory.registry.of_service("files")[0].name
-    hosts.answers[f"compare {server}"] = {"result": RESULT | {"changes": 0, "overwrites": False}}
-    hosts.answers[f"reconcile {server}"] = {"result": found}
+    server = hosts.registry.of_service("files")[0].name
+    hosts.answers[f"compare {server}"] = {"reply": RESULT | {"changes": 0, "overwrites": False}}
+    hosts.answers[f"reconcile {server}"] = {"reply": {"files": 0} | found}
 
     report = hosts.restore(put_back=True, approval=hosts.sign(hosts.restore().plan_sha256))
 
@@ -128,7 +134,7 @@ def test_an_approval_for_one_path_does_not_cover_another(hosts: Hosts) -> None:
 
 def test_another_server_continues_after_a_site_is_lost(hosts: Hosts) -> None:
     """The lost one is not tried again."""
-    first, second, *_ = (host.name for host in hosts.inventory.registry.of_service("files"))
+    first, second, *_ = (host.name for host in hosts.registry.of_service("files"))
     approval = hosts.sign(hosts.restore(path="scans").plan_sha256)
     hosts.answers[f"put_back {first}"] = None
 
@@ -147,7 +153,7 @@ def test_another_server_continues_after_a_site_is_lost(hosts: Hosts) -> None:
 def test_the_database_stays_if_the_files_cannot_come_back(hosts: Hosts, action: str, error: str, code: int) -> None:
     """Rows without their files would be a restore only in name."""
     approval = hosts.sign(hosts.restore().plan_sha256)
-    hosts.answers[f"{action} {hosts.steps[0].split()[1]}"] = {"error": error, "detail": "1700000000"}
+    hosts.answers[f"{action} {hosts.steps[0].split()[1]}"] = {"error": [error, "1700000000"]}
 
     assert hosts.restore(put_back=True, approval=approval).exit_code == code
     assert list_actions(hosts)[-1] == action

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import os
-import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import asdict
 from threading import Event
-from types import SimpleNamespace
 
 import psycopg
 import pytest
@@ -17,16 +13,20 @@ import pytest
 from govcloud.errors import OutsideFailed
 from operations.maintenance.migrate import MigrationDatabase, copy_snapshot
 from operations.restore.plan import plan_changes, plan_rehearsal_load
-from playbooks.host.backup import restore_access, restore_check, restore_load, restore_migrate, restore_scratch
+from playbooks.host.backup import restore_access, restore_check, restore_scratch
 from playbooks.host.backup.restore_tables import Server
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
 from playbooks.host.database import patroni_limits
-from tests.operations.restore.local_service import OneServer
+from tests.operations.restore.local_service import OneServer, connect_to_server
 from tests.playbooks.host.database.application_databases import (
     SharedCluster,
     build_declaration,
     derive_variables,
     shared_cluster,
 )
+from tests.playbooks.host.local_calls import build_service
 
 pytestmark = pytest.mark.slow
 OWN, OTHER = "roads_own_db", "roads_other_db"
@@ -56,7 +56,6 @@ def point_tools_at(cluster: SharedCluster, monkeypatch: pytest.MonkeyPatch) -> S
     monkeypatch.setenv("PGPORT", str(cluster.server.port))
     monkeypatch.setenv("PGUSER", "postgres")
     monkeypatch.setenv("PATH", str(cluster.server.programs), prepend=":")
-    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
     return Server(str(cluster.server.folder))
 
 
@@ -77,8 +76,8 @@ def put_back(cluster: SharedCluster, table: str = "", *, rehearse: bool = False)
     server = Server(str(cluster.server.folder))
     then, now = ({OWN: server.tables(name, table)[1]} for name in ("past", OWN))
     change = plan_rehearsal_load(OWN, then[OWN]) if rehearse else plan_changes(then, now, table)[0]
-    request = asdict(change) | {"stamp": "1", "keeps_leases": True}
-    request |= {verb: getattr(restore_scratch, verb)(server.socket, "past") for verb in ("definition", "extensions")}
+    definition = restore_scratch.define_database(server, "past")
+    request = PutBack(**vars(change), stamp="1", keeps_leases=True, definition=definition, sequence_oids={})
     return OneServer(server.socket).copy("past", request)
 
 
@@ -211,17 +210,8 @@ def test_migrated_database_is_closed_and_then_adopted(cluster: SharedCluster) ->
     """The role is created in the target cluster without a login, and the next deployment takes it over."""
 
     def open_database(at: SharedCluster) -> MigrationDatabase:
-        def build_command(_: str, tool: str, *argv: str) -> list[str]:
-            file, live = {"load": restore_load, "migrate": restore_migrate}[tool].__file__, str(at.server.folder)
-            script = (
-                f"import runpy; from playbooks.host.backup import restore_tables as t; t.LIVE = {live!r}; t.Server.__init__.__defaults__ = (t.LIVE,);"
-                f" runpy.run_path({file!r}, run_name='__main__')"
-            )
-            environment = [f"PGPORT={at.server.port}"]
-            return ["env", *environment, sys.executable, "-c", script, *argv]
-
-        service = SimpleNamespace(build_tool_command=build_command, run_tool=lambda *_, **__: "absent", note=print)
-        return MigrationDatabase(service, "host", OWN)
+        hosts = connect_to_server(str(at.server.folder), PGPORT=str(at.server.port))
+        return MigrationDatabase(build_service(hosts), "host", OWN)
 
     with shared_cluster() as target:
         copy_snapshot(open_database(cluster), open_database(target))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
+from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
@@ -14,7 +14,9 @@ from inventories.hosts import build_host_registry
 from operations.restore import application, dumps, mysql, postgresql
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService
+from playbooks.host.mysql.restore_calls import ComparedServers
 from tests.operations.restore.test_plan import AT
+from tests.playbooks.host.local_calls import build_service
 from tests.topology import protection_town as town
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
@@ -40,19 +42,22 @@ def permits(tmp_path, monkeypatch) -> RestoreService:
     path = town.write_cloud(tmp_path, services, permits={**town.MANAGED, "needs": {**needs, "s": {"cache": "caches"}}})
     cloud, hosts = load_cloud(path), Mock(actions=[])
 
-    def run_action(_service, _host, action, _content=(), **options):
-        names = options.get("databases") or [options.get("database")]
+    def perform(_host, call, *_):
+        action, names = type(call).__name__, vars(call).get("databases") or [vars(call).get("database")]
         hosts.actions.append(" ".join(filter(None, (action, *names))))
-        compared = {"restored": dict.fromkeys(names, TABLES), "live": {}, "backup": "1", "findings": {"key": ["t"]}}
-        return {"put-back": [], "lost-history": 1.0}.get(action, compared)
+        compared = ComparedServers(dict.fromkeys(names, TABLES), {}, "1", {"key": ["t"]})
+        return {"PutBackDatabase": [], "FindLostHistory": 1.0}.get(action, compared)
 
+    hosts.perform = perform
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setattr(mysql, "find_primary", lambda _: "primary")
-    monkeypatch.setattr(mysql, "run_action", run_action)
     monkeypatch.setattr(postgresql, "compare_databases", Mock(return_value=ComparedDatabase(None, print)))
-    inventory = SimpleNamespace(registry=build_host_registry(cloud, load_address_plan(cloud, path)))
+    registry = build_host_registry(cloud, load_address_plan(cloud, path))
     home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
-    return RestoreService("land-permits", path, cloud, "0" * 64, home, inventory, hosts, {}, print, is_application=True)
+    service = build_service(
+        hosts, "land-permits", path=path, cloud=cloud, digest="0" * 64, home=home, registry=registry
+    )
+    return replace(service, is_application=True)
 
 
 @pytest.mark.parametrize(("put_back", "flushes"), [(False, 0), (True, 3)])
@@ -62,7 +67,11 @@ def test_an_application_is_restored_from_both_engines(permits, put_back, flushes
 
     assert report.errors == []
     assert [call.args[1] for call in postgresql.compare_databases.mock_calls] == [["pg1"], ["pg2"]]
-    assert permits.hosts.actions == ["compare my1 my2", *["put-back my1", "put-back my2"] * put_back, "remove-scratch"]
+    assert permits.hosts.actions == [
+        "CompareRestored my1 my2",
+        *["PutBackDatabase my1", "PutBackDatabase my2"] * put_back,
+        "RemoveScratch",
+    ]
     assert [call.args[1][1:] for call in permits.hosts.run.mock_calls] == [("flush", "land_permits_s")] * flushes
 
 
@@ -93,11 +102,16 @@ def test_a_dump_is_loaded_by_the_engine_of_its_need(permits, tmp_path) -> None:
     dumps.load_dump(permits, dumps.find_dump_target(permits, "my2", file), file, None, review := Mock())
 
     assert review.call_args.args[0] == {"key": ["t"]}
-    assert permits.hosts.actions == ["inspect-dump my2", "put-back my2", "remove-scratch"]
+    assert permits.hosts.actions == ["CompareDump my2", "PutBackDatabase my2", "RemoveScratch"]
 
 
 def test_mysql_is_rebuilt_by_restoring_all_its_databases(permits) -> None:
     """The time is the last that the backups have."""
     assert rebuild_cluster(Mock(), permits.select_database("content"), None, None, yes=True) == 0
-    assert permits.hosts.actions[:4] == ["lost-history", "compare my1 my2", "put-back my1", "put-back my2"]
-    assert permits.hosts.actions[-1] == "accounts"
+    assert permits.hosts.actions[:4] == [
+        "FindLostHistory",
+        "CompareRestored my1 my2",
+        "PutBackDatabase my1",
+        "PutBackDatabase my2",
+    ]
+    assert permits.hosts.actions[-1] == "AdmitApplications"

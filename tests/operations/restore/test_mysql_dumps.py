@@ -22,8 +22,3 @@ def test_each_obstacle_has_a_line_and_each_remedy_appears_once() -> None:
     assert "第 9 行：b：" in error.what.zh
     assert (error.fix.en.count("correct the value"), error.fix.zh.count("--routines")) == (1, 1)
     assert set(CODES) <= set(OBSTACLES)
-
-
-def test_the_sentence_of_an_earlier_host_is_shown() -> None:
-    """The controller is upgraded before its hosts."""
-    assert build_refusal("db", "it holds no table").what.en.endswith("it holds no table")

@@ -8,14 +8,13 @@ import pytest
 
 from govcloud.errors import GateRefused, InputInvalid
 from operations.restore.plan import (
-    BaseBackup,
-    WalHead,
     compare_tables,
     compute_plan_digest,
     find_backup_before,
     plan_changes,
     select_requested,
 )
+from playbooks.host.backup.restore_types import BaseBackup, WalHead
 from tests.dr_drills.error_codes import raises_code
 
 AT = datetime.fromtimestamp(100, UTC)
@@ -30,7 +29,7 @@ def test_backup_from_an_abandoned_timeline_is_skipped() -> None:
     rows = ((10, "0/9"), (20, "0/20"), (100, "0/A"))
     backups = [BaseBackup("db", "", ended, 1, 1, lsn) for ended, lsn in rows]
 
-    assert find_backup_before(backups, AT, WalHead("00000002" + "0" * 16, {"1": "0/10"})) == backups[0]
+    assert find_backup_before(backups, AT, WalHead("00000002" + "0" * 16, {1: 0x10})) == backups[0]
     assert find_backup_before(backups, AT, None) == backups[1]
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import json
 import random
 import subprocess
 import time
@@ -13,13 +12,12 @@ import psycopg
 import pytest
 
 from govcloud.errors import InputInvalid, OutsideFailed
-from operations.restore import dumps
+from govcloud.polling import wait_until
+from operations.restore import dumps, postgresql_dumps
 from operations.restore.dump_files import DumpFile
-from operations.restore.host_program import start_process
-from operations.restore.service import RestoreService
-from operations.restore.transfer import send_chunk
 from playbooks.host.backup import restore_import, restore_scratch
 from playbooks.host.backup.import_script import FOOTER, HEADER, ImportScript
+from playbooks.host.backup.restore_import import ImportDump
 from playbooks.host.backup.restore_tables import STAGING, Server
 from tests.dr_drills.error_codes import raises_code
 from tests.operations.restore.dump_loader import DumpLoader
@@ -193,7 +191,7 @@ def test_psql_refuses_a_command_that_the_splitter_missed(site: Site, tmp_path, m
     """The script reaches psql unfiltered here."""
     monkeypatch.setattr(restore_import, "IMPORTER", OWN)
     monkeypatch.setattr(restore_import, "STAGING", OWN)
-    space, script = restore_import.StagingSpace(site.server, str(tmp_path), 1 << 40), ImportScript(iter(()), {})
+    space, script = restore_import.StagingSpace(site.server, str(tmp_path), 1 << 40, print), ImportScript(iter(()), {})
 
     restore_import._run_script(space, {"PGPASSWORD": f"of {OWN}"}, script, iter([f"\\o {tmp_path}/ran\n".encode()]))
 
@@ -227,10 +225,9 @@ def test_a_small_dump_cannot_outgrow_the_size_limit(unchanged: Site, then: str) 
 
 def test_a_killed_load_changes_nothing(unchanged: Site) -> None:
     """The next load removes what it left. That one is refused, because the empty database gets a table meanwhile."""
-    with start_process(unchanged.command) as process:
-        for chunk in (json.dumps({"database": OTHER, "limit": 1 << 30}).encode(), wrap(""), b""):
-            send_chunk(process.stdin, chunk)
-        assert any(b'"overwrites": false' in line for line in process.stdout)
+    with unchanged.hosts.start("db-1", ImportDump(OTHER, 1 << 30, "1"), chunks=[wrap("")]) as loader:
+        assert not loader.wait_for_pause().overwrites
+        loader.process.kill()
     assert STAGING in dict(unchanged.list_databases_and_roles()).values()
 
     with raises_code(OutsideFailed, "dump-load-failed", match="no longer empty"):
@@ -241,8 +238,8 @@ def test_only_an_empty_database_needs_no_second_person(site: Site, permits, tmp_
     """The plan to sign depends on the dump's content, and on the role whose rows the application gets."""
     mark = "COMMENT ON ROLE pg1 IS 'application role managed by govcloud'"
     site.server.ask(f"CREATE ROLE pg1; {mark}; CREATE DATABASE pg1 OWNER pg1")
-    monkeypatch.setattr(RestoreService, "find_primary", lambda _: "db-1")
-    monkeypatch.setattr(RestoreService, "build_tool_command", lambda *_: site.command)
+    monkeypatch.setattr(postgresql_dumps, "require_primary", lambda _: "db-1")
+    permits.deployed.hosts = site.hosts
     reports, file = [], tmp_path / "dump"
     for number in (1, 2, 2):
         file.write_bytes(gzip.compress(wrap(f"INSERT INTO t VALUES ({number});")))
@@ -266,7 +263,7 @@ def test_an_owners_search_path_is_copied_as_data(site: Site, path: str, copied: 
     site.cluster.query(
         OWN, f"SELECT set_config('search_path', '{path}', false)", f"ALTER DATABASE {OWN} SET search_path FROM CURRENT"
     )
-    definition = restore_scratch.definition(site.server.socket, OWN)
+    definition = restore_scratch.define_database(site.server, OWN).script
     site.server.ask(f"ALTER DATABASE {OWN} RESET ALL; {definition}")
 
     assert (
@@ -278,12 +275,11 @@ def test_an_owners_search_path_is_copied_as_data(site: Site, path: str, copied: 
 @pytest.mark.extended
 def test_a_load_ends_with_its_controller(unchanged: Site) -> None:
     """The pipes close during a long statement, as they do when SSH ends."""
-    with start_process(unchanged.command) as process:
-        for chunk in (json.dumps({"database": OWN, "limit": 1 << 30}).encode(), wrap("SELECT pg_sleep(3600);"), b""):
-            send_chunk(process.stdin, chunk)
-        assert b"progress" in process.stdout.readline()
-        process.stdout.close()
-        assert process.wait(120)
+    shown, dump = [], [wrap("SELECT pg_sleep(3600);")]
+    with unchanged.hosts.start("db-1", ImportDump(OWN, 1 << 30, "1"), shown.append, dump) as loader:
+        assert wait_until(lambda: bool(shown), 120, 0.1)
+        loader.process.stdin.close()
+        loader.process.wait(120)
 
 
 @pytest.mark.extended

@@ -9,6 +9,9 @@ import pytest
 from playbooks.host.backup import restore_issued
 from playbooks.host.backup.restore_definitions import normalize_definition
 from playbooks.host.backup.restore_survey import rank_name
+from playbooks.host.backup.restore_types import (
+    WalHead,
+)
 from playbooks.host.wal_names import SEGMENT_BYTES
 
 TABLES = [("public", "Users"), ("public", "fees"), ("office", "fees"), ("office", "cases"), ("public", 'a.b "c"')]
@@ -49,12 +52,12 @@ def test_parentheses_that_matter_are_a_difference(one: str, other: str) -> None:
 def test_wal_is_followed_across_failovers_and_a_gap_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The segment in which a timeline ends is complete only under the next timeline's name."""
     (tmp_path / "order").write_text('{"stanzas": ["db"]}')
-    head, fetched = {"segment": "000000030000000100000002", "forks": {"1": "0/FF000100", "2": "1/1000000"}}, []
+    head, fetched = WalHead("000000030000000100000002", {1: 0xFF000100, 2: 0x101000000}), []
 
     def fetch(argv: list[str]) -> None:
         fetched.append(argv[-2])
         if len(fetched) == 4:
-            raise restore_issued.Failed
+            raise restore_issued.Failed("missing")
 
     monkeypatch.setattr(restore_issued, "run", fetch)
     monkeypatch.setattr(restore_issued.WalWindow, "list_records", lambda *_: "")

@@ -8,13 +8,14 @@ import pytest
 
 from govcloud.text import Text
 from operations.restore import progress
+from playbooks.host.calls import Progress
 
 
 def test_time_left_follows_the_rate_of_the_current_phase(monkeypatch: pytest.MonkeyPatch) -> None:
     """There is no estimate before work has been seen, nor once the expected total has been passed."""
     lines, clock = list[Text](), [0]
     monkeypatch.setattr(progress, "time", SimpleNamespace(monotonic=lambda: clock[-1]))
-    printer = progress.ProgressPrinter(lines.append, "db")
+    printer = progress.ProgressPrinter(lines.append, "db", {"a": Text("a", "a"), "b": Text("b", "b")})
 
     for now, phase, done in (
         (0, "a", 100),
@@ -25,7 +26,7 @@ def test_time_left_follows_the_rate_of_the_current_phase(monkeypatch: pytest.Mon
         (61, "b", 1001),
     ):
         clock.append(now)
-        printer.show(Text(phase, phase), done << 20, 1000 << 20)
+        printer(Progress(phase, done << 20, 1000 << 20))
 
     assert [line.en for line in lines] == [
         "db: a 100 / 1000 MB (0 s)",

@@ -2,25 +2,31 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import asdict
-from typing import Any
+from dataclasses import replace
 
 import pytest
 
 from govcloud.errors import OutcomeUnknown, OutsideFailed
-from govcloud.text import Text
-from operations.restore import host_step
-from operations.restore.host_step import HostStep
+from operations.restore import postgresql_transfer
 from operations.restore.plan import plan_changes
+from operations.restore.scratch import ScratchCopy
+from playbooks.controller.calls import RunningCall
+from playbooks.host import calls
 from playbooks.host.backup import restore_scratch, restore_stream
-from playbooks.host.backup.restore_tables import Server
+from playbooks.host.backup.restore_pull import PullDump
+from playbooks.host.backup.restore_tables import ChecksumTables, Server
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
 from tests.operations.restore.local_service import OneServer
-from tests.operations.restore.test_transfer import installed
+from tests.operations.restore.test_postgresql_transfer import installed
+from tests.playbooks.host.local_calls import LocalHosts, build_service
 from topology.kinds.object_store import RESTORE_PORTS
 
 __all__ = ["installed"]
@@ -59,10 +65,10 @@ def server(filled: Server) -> Server:
     return filled
 
 
-def plan_request(server: Server, table: str = "") -> dict[str, Any]:
+def plan_request(server: Server, table: str = "") -> PutBack:
     then, now = ({"live": server.tables(name, table)[1]} for name in ("past", "live"))
-    definition = restore_scratch.definition(server.socket, "past")
-    return asdict(plan_changes(then, now, table)[0]) | {"stamp": "1", "definition": definition}
+    definition = restore_scratch.define_database(server, "past")
+    return PutBack(**vars(plan_changes(then, now, table)[0]), stamp="1", definition=definition, sequence_oids={})
 
 
 def wait_until(holds: Callable[[], object]) -> None:
@@ -72,10 +78,10 @@ def wait_until(holds: Callable[[], object]) -> None:
         time.sleep(0.2)
 
 
-def record_messages(monkeypatch: pytest.MonkeyPatch) -> list[tuple[HostStep, Any]]:
-    sent, send = list[tuple[HostStep, Any]](), HostStep.send
-    monkeypatch.setattr(HostStep, "send", lambda step, value: (sent.append((step, value)), send(step, value)))
-    return sent
+def record_calls(monkeypatch: pytest.MonkeyPatch) -> list[RunningCall]:
+    started, begin = list[RunningCall](), RunningCall.begin
+    monkeypatch.setattr(RunningCall, "begin", lambda call, *more: (started.append(call), begin(call, *more)))
+    return started
 
 
 def dump_sorted(server: Server, database: str) -> list[str]:
@@ -85,11 +91,11 @@ def dump_sorted(server: Server, database: str) -> list[str]:
 
 def test_sliced_database_equals_its_source(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     """pg_dump is the judge of rows, sequences, indexes, grants and comments. Both COPY formats are used."""
-    sent = record_messages(monkeypatch)
+    started = record_calls(monkeypatch)
 
     OneServer(server.socket).copy("past", plan_request(server))
 
-    assert sorted("binary" in copy for copy in sent[1][1]["source"]["slices"].values()) == [False] * 2 + [True] * 3
+    assert sorted("binary" in copy for copy in started[1].call.source.slices.values()) == [False] * 2 + [True] * 3
     assert dump_sorted(server, "live") == dump_sorted(server, "past")
     assert server.ask("TABLE public.counted", "live") == "3001"
 
@@ -97,21 +103,16 @@ def test_sliced_database_equals_its_source(server: Server, monkeypatch: pytest.M
 @pytest.mark.parametrize(
     ("primary", "change", "why"),
     [
-        ("another", lambda _: None, "not offered"),
-        pytest.param(
-            "primary", lambda source: source.update(archive="unknown"), "not offered", marks=pytest.mark.extended
-        ),
-        pytest.param(
-            "primary", lambda source: source.update(host="another"), "certificate", marks=pytest.mark.extended
-        ),
-        ("primary", lambda source: source.update(objects=None), "differs from the restored"),
+        ("another", {}, "not offered"),
+        pytest.param("primary", {"archive": "unknown"}, "not offered", marks=pytest.mark.extended),
+        pytest.param("primary", {"host": "another"}, "certificate", marks=pytest.mark.extended),
+        ("primary", {"objects": ""}, "differs from the restored"),
     ],
     ids=["offered to another host", "wrong token", "wrong repository", "part missing"],
 )
 def test_wrong_transfer_changes_nothing(server: Server, monkeypatch: pytest.MonkeyPatch, primary, change, why) -> None:
     """Each host checks the other's name, and the primary verifies what it has loaded."""
-    send = HostStep.send
-    monkeypatch.setattr(HostStep, "send", lambda step, value: (change(value.get("source", {})), send(step, value)))
+    monkeypatch.setattr(postgresql_transfer, "PullDump", lambda own, source: PullDump(own, replace(source, **change)))
 
     with pytest.raises(OutsideFailed, match=why):
         OneServer(server.socket).copy("past", plan_request(server), primary)
@@ -133,34 +134,33 @@ def test_interrupted_put_back_leaves_nothing_running(
     server: Server, monkeypatch: pytest.MonkeyPatch, fault: str, gate: str, table: str
 ) -> None:
     """It showed progress until then. The live rows are unchanged, and the same request then succeeds."""
-    service, request, notes = OneServer(server.socket), plan_request(server, table), list[Text]()
+    service, request = OneServer(server.socket), plan_request(server, table)
+    notes = service.notes
     server.ask(f"CREATE ROLE {gate}")
     with monkeypatch.context() as patch, ThreadPoolExecutor() as pool:
-        sent = record_messages(patch)
-        patch.setattr(service, "note", notes.append)
-        patch.setattr(host_step, "HEARTBEAT_SECONDS", 0.2)
-        patch.setenv("MEASURE", "0.5")
-        patch.setenv("SILENCE", "15")
+        started = record_calls(patch)
+        patch.setattr(calls, "PULSE_SECONDS", 0.2)
+        patch.setenv("PACE", "0.5 15")
         copying = pool.submit(service.copy, "past", request)
         wait_until(
             lambda: (
                 (copying.done() and copying.result()) or (notes and server.ask(f"{OTHERS} AND wait_event = 'PgSleep'"))
             )
         )
-        patch.setattr(HostStep, "stop", lambda step: step.process.wait(120))  # the hosts get no help
-        patch.setattr(HostStep, "_write_line", lambda *_: None)
-        for step, _ in sent[:2]:
+        patch.setattr(RunningCall, "stop", lambda step: step.process.wait(120))  # the hosts get no help
+        patch.setattr(RunningCall, "_write", lambda *_: None)
+        for step in started:
             if fault == "controller killed":
                 step.process.stdin.close()
             elif fault == "programs killed":
                 os.killpg(step.process.pid, signal.SIGKILL)
         with pytest.raises((OutsideFailed, OutcomeUnknown) if table else OutsideFailed):
             copying.result(150)
-    for step, _ in sent:
+    for step in started:
         step.stop()
 
     wait_until(lambda: not server.ask(OTHERS))
-    assert all(step.process.returncode == (-9 if fault == "programs killed" else 3) for step, _ in sent)
+    assert all(step.process.returncode == (-9 if fault == "programs killed" else 0) for step in started)
     assert "loading rows" in notes[0].en
     assert server.ask(COUNT, "live") == "1"
     assert bool(server.ask("SELECT 1 FROM pg_database WHERE datname ~ 'restoring'")) is (fault == "programs killed")
@@ -173,15 +173,14 @@ def test_interrupted_put_back_leaves_nothing_running(
 def test_checksums_show_progress_and_end_with_the_controller(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     """The table takes little space, but a long time to print. Its float makes the checksum use the text form."""
     server.ask("CREATE TABLE public.vast AS SELECT 1e131000 AS n, 0::float8 FROM generate_series(1, 1000000)", "live")
-    service, notes = OneServer(server.socket), list[Text]()
-    monkeypatch.setattr(service, "note", notes.append)
-    monkeypatch.setenv("MEASURE", "0.5")
+    shown = list[calls.Progress]()
+    monkeypatch.setenv("PACE", "0.5 60")
 
-    with host_step.start_step(service, "primary", "tables", "supervise", "survey", "", "live", "vast") as step:
-        wait_until(lambda: notes)
+    with OneServer(server.socket).hosts.start("primary", ChecksumTables("live"), shown.append):
+        wait_until(lambda: shown)
 
     wait_until(lambda: not server.ask(OTHERS))
-    assert (step.process.returncode, "computing checksums 0 / " in notes[0].en) == (3, True)
+    assert shown[0].phase == "checksums"
 
 
 @pytest.mark.parametrize(
@@ -189,17 +188,21 @@ def test_checksums_show_progress_and_end_with_the_controller(server: Server, mon
     [
         ("exit 255", "dump-load-failed"),
         ('echo "$0"; exit 255', "dump-load-unconfirmed"),
-        ("""echo "KeyError: 'pull'" >&2; exit 1""", "restore-tools-missing"),
+        ("""echo '{"error": ["other-revision", "1"]}'""", "host-version-differs"),
     ],
     ids=["before the confirmation", "after the confirmation", "older host"],
 )
-def test_lost_loader_is_reported(filled: Server, monkeypatch: pytest.MonkeyPatch, ending: str, code: str) -> None:
+def test_lost_loader_is_reported(ending: str, code: str) -> None:
     """The exit code 255 is that of ssh when its connection fails."""
-    service, scripts = OneServer(filled.socket), {"store": 'echo "$0"', "primary": ending}
-    monkeypatch.setattr(service, "build_tool_command", lambda host, *_: ["sh", "-c", scripts[host], '{"message": {}}'])
+    offer = json.dumps({"interim": {"host": "store", "address": "127.0.0.1"}})
+    commands = iter((["sh", "-c", 'echo "$0"', offer], ["sh", "-c", ending, '{"interim": null}']))
+    service, change = (
+        build_service(LocalHosts(commands.__next__)),
+        PutBack("replace-database", "live", {}, overwrites=True, room=0),
+    )
 
     with pytest.raises((OutsideFailed, OutcomeUnknown)) as raised:
-        service.copy("past", {"database": "live", "action": "replace-database", "tables": {}})
+        postgresql_transfer.copy_to_primary(service, ScratchCopy("store", "past", ""), "primary", change)
 
     assert raised.value.code == code
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import random
 from collections.abc import Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from unittest.mock import Mock
 
 import psycopg
@@ -95,7 +95,9 @@ def cause_damage(cluster: BackedUpCluster, accident: Accident) -> None:
             accident.tables = [last.removeprefix("DROP TABLE ").removesuffix(" CASCADE")]
         else:
             accident.tables = [rng.choice((table.name, table.bare_name))]
-            if "forced-policy" not in accident.schema.features:
+            # A put-back of a table does not empty a view that has been filled since the restore point.
+            is_filled = try_statement(cluster, replace(accident, damage=[]), "TABLE daily")
+            if is_filled and "forced-policy" not in accident.schema.features:
                 try_statement(cluster, accident, "REFRESH MATERIALIZED VIEW daily")
         accident.tables += (
             one.name for one in accident.schema.tables if one.bare_name == "notes" and not one.is_unlogged

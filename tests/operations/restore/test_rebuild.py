@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import json
+from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace
 
@@ -17,19 +17,21 @@ from govcloud.text import Text
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
 from operations.restore import rebuild
-from operations.restore.plan import BaseBackup
 from operations.restore.rebuild import rebuild_cluster
+from playbooks.host.backup.restore_scratch import ArchiveEnd, FindArchiveEnd, ListBackups
+from playbooks.host.backup.restore_types import BaseBackup
+from playbooks.host.database.patroni_restore import InspectMember, MemberState, UnpackBackup
 from tests.inventories import clouds
 from tests.lab.serve.approvers import create_approvers
 from tests.operations.restore.test_plan import AT
 
 EAST, WEST, FAR = (f"citizen-db-{site}-1" for site in ("east", "west", "far"))
-EMPTY = {"has_data": False, "running": "", "in_order": True, "free": 1 << 40}
+EMPTY = MemberState(has_data=False, running="", is_healthy=True, free=1 << 40)
 UNREACHABLE = NoAnswer(Text("dark", "无应答"))
 
 
-def archive_end(number: int) -> dict:
-    return {"segment": f"{1:08X}{number:016X}", "forks": {}, "system": "7", "archived": 100}
+def archive_end(number: int) -> ArchiveEnd:
+    return ArchiveEnd(f"{1:08X}{number:016X}", {}, 100, "7")
 
 
 class FakeService:
@@ -41,8 +43,8 @@ class FakeService:
         register = clouds.hosts()
         self.cloud, self.path, self.done, self.requests = register.cloud, folder / "city.yaml", [], []
         self.home = get_state_directory(self.cloud.name, {"GOVCLOUD_HOME": str(folder)})
-        self.inventory = SimpleNamespace(registry=register, inventory=derive_inventory(register))
-        self.fleet = Fleet.from_variables(self.inventory.inventory.variables)
+        self.deployed, self.registry = self, register
+        self.fleet = Fleet.from_variables(derive_inventory(register).variables)
         self.stanzas = {"files-far-1": ["citizen-db"], "files-east-1": ["citizen-db"]}
         self.answers = {
             EAST: EMPTY,
@@ -54,22 +56,18 @@ class FakeService:
         self.hosts, self.meanwhile = self, {}
         self.path.touch()
 
-    def run_tool(self, host, *_):
-        if isinstance(self.answers[host], Exception):
-            raise self.answers[host]
-        return self.answers[host]
-
-    def list_backups(self):
-        return {host: [BaseBackup("citizen-db", "1F", 10, 1, 1, "0/1")] for host in self.stanzas}
-
-    def run_json_command(self, host, argv, _):
-        if argv[1] == "look":
-            return self.run_tool(host)
-        self.done.append((argv[1], host, *argv[2:3] * (argv[1] == "reset_store")))
-        if argv[1] == "unpack":
-            self.requests.append(json.loads(argv[2]))
+    def call(self, host, call, *_):
+        if isinstance(call, ListBackups):
+            return [BaseBackup("citizen-db", "1F", 10, 1, 1, "0/1")]
+        if isinstance(call, InspectMember | FindArchiveEnd):
+            if isinstance(self.answers[host], Exception):
+                raise self.answers[host]
+            return self.answers[host]
+        self.done.append((type(call).__name__, host, *([call.system] if hasattr(call, "system") else [])))
+        if isinstance(call, UnpackBackup):
+            self.requests.append(call)
             self.answers |= self.meanwhile
-            return {"last_transaction": "2027-01-01 00:00:00.5+00"}
+            return "2027-01-01 00:00:00.5+00"
         return ["kept"]
 
     def run(self, host, argv, _):
@@ -83,6 +81,8 @@ class FakeService:
 def service(tmp_path, monkeypatch) -> FakeService:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
+    for module in ("rebuild", "postgresql_hosts"):
+        monkeypatch.setattr(f"operations.restore.{module}.list_stanzas", lambda service: service.stanzas)
     return FakeService(tmp_path)
 
 
@@ -91,10 +91,17 @@ def test_all_members_are_stopped_before_the_restored_one_starts(service) -> None
     report = service.rebuild()
 
     verbs = [change[0] for change in service.done if change[0] != "other"]
-    assert verbs == ["unpack", *["stop"] * 3, *["set_aside"] * 3, *["reset_store"] * 2, "install", *["start"] * 3]
-    assert [change[1:] for change in service.done if change[0] == "reset_store"] == [(WEST, "7"), (FAR, "")]
+    assert verbs == [
+        "UnpackBackup",
+        *["stop"] * 3,
+        *["SetDataAside"] * 3,
+        *["ResetClusterKeys"] * 2,
+        "InstallCopy",
+        *["start"] * 3,
+    ]
+    assert [change[1:] for change in service.done if change[0] == "ResetClusterKeys"] == [(WEST, "7"), (FAR, "")]
     assert next(change for change in service.done if change[0] == "start") == ("start", EAST)
-    assert (report.exit_code, service.requests[0]["repository"], len(report.changes[0].kept)) == (
+    assert (report.exit_code, service.requests[0].repository, len(report.changes[0].kept)) == (
         0,
         "files-east-1",
         3,
@@ -104,12 +111,12 @@ def test_all_members_are_stopped_before_the_restored_one_starts(service) -> None
 @pytest.mark.parametrize(
     ("answers", "code", "why"),
     [
-        ({FAR: EMPTY | {"has_data": True, "running": "7"}}, 4, "still running"),
-        ({FAR: EMPTY | {"free": 1 << 20}}, 4, " 1 MB"),
+        ({FAR: replace(EMPTY, has_data=True, running="7")}, 4, "still running"),
+        ({FAR: replace(EMPTY, free=1 << 20)}, 4, " 1 MB"),
         ({WEST: UNREACHABLE}, 4, WEST),
         ({"files-far-1": UNREACHABLE}, 5, "files-far-1"),
         ({"files-far-1": None, "files-east-1": None}, 5, "backup"),
-        ({WEST: EMPTY | {"has_data": True}}, 4, "second person"),
+        ({WEST: replace(EMPTY, has_data=True)}, 4, "second person"),
     ],
 )
 def test_rebuild_that_might_lose_more_changes_nothing(service, answers, code, why) -> None:
@@ -123,13 +130,14 @@ def test_rebuild_that_might_lose_more_changes_nothing(service, answers, code, wh
 
 
 @pytest.mark.parametrize(
-    "meanwhile", [{WEST: EMPTY | {"has_data": True}}, {WEST: EMPTY | {"running": "7"}}, {"files-far-1": archive_end(7)}]
+    "meanwhile",
+    [{WEST: replace(EMPTY, has_data=True)}, {WEST: replace(EMPTY, running="7")}, {"files-far-1": archive_end(7)}],
 )
 def test_cluster_that_returns_during_the_restore_is_left_alone(service, meanwhile) -> None:
     """A restore can take hours."""
     service.meanwhile = meanwhile
 
-    assert (service.rebuild().exit_code, service.done) == (4, [("unpack", EAST)])
+    assert (service.rebuild().exit_code, service.done) == (4, [("UnpackBackup", EAST)])
 
 
 def test_discarding_rows_needs_approval_on_empty_hosts_too(service) -> None:
@@ -143,7 +151,7 @@ def test_discarding_rows_needs_approval_on_empty_hosts_too(service) -> None:
 
 def test_rebuild_that_was_killed_after_its_primary_started_starts_the_rest(service) -> None:
     """Nothing is stopped or restored a second time."""
-    service.answers[EAST] = service.answers[WEST] = EMPTY | {"has_data": True, "running": "7"}
+    service.answers[EAST] = service.answers[WEST] = replace(EMPTY, has_data=True, running="7")
 
     assert (service.rebuild().exit_code, service.done) == (0, [("start", FAR)])
 
@@ -154,23 +162,23 @@ def test_replica_is_awaited_while_it_advances(service, monkeypatch, advances, co
     clock = count(step=rebuild.STALL_SECONDS / 2)
     sizes = iter(range(10))
     monkeypatch.setattr(rebuild, "time", SimpleNamespace(monotonic=lambda: next(clock), sleep=lambda _: None))
-    service.answers[FAR], run_command = EMPTY | {"in_order": False}, service.run_json_command
+    service.answers[FAR], run_command = replace(EMPTY, is_healthy=False), service.call
 
-    def answer(host, argv, seconds):
-        if argv[1] != "progress":
-            return run_command(host, argv, seconds)
+    def answer(host, call, *more):
+        if type(call).__name__ != "ReadRebuildProgress":
+            return run_command(host, call, *more)
         size = next(sizes)
-        service.answers[FAR]["in_order"] = size == 9
+        service.answers[FAR] = replace(EMPTY, is_healthy=size == 9)
         return f"{size * advances} MB"
 
-    service.run_json_command = answer
+    service.call = answer
 
     assert service.rebuild().exit_code == code
 
 
 def test_approval_is_bound_to_the_target_time_and_archive_end(service, tmp_path) -> None:
     """An empty cluster that a deployment created is replaced too."""
-    service.answers[EAST] = EMPTY | {"has_data": True, "running": "8"}
+    service.answers[EAST] = replace(EMPTY, has_data=True, running="8")
     statement = ApprovalStatement.new(service.cloud.name, service.rebuild().plan_sha256, service.digest, "li.na")
     signed = tmp_path / "signed"
     signed.write_text(sign_approval(statement, create_approvers(tmp_path, service.path, ["li.na"])["li.na"]).text)

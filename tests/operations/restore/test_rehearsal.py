@@ -35,7 +35,7 @@ def service(monkeypatch: pytest.MonkeyPatch, tmp_path) -> Iterator[LocalService]
         monkeypatch.setattr(rehearsal, "publish_metrics", lambda *_: None)
         monkeypatch.setattr(rehearsal, "list_service_accounts", lambda *_: [])
         monkeypatch.setattr(postgresql, "DatabaseChecksums", change_databases)
-        monkeypatch.setattr(LocalService, "home", SimpleNamespace(folder=tmp_path))
+        service.deployed.home = SimpleNamespace(folder=tmp_path)
         yield service
 
 
@@ -51,7 +51,7 @@ def test_one_restore_verifies_every_changing_database(service: LocalService, mon
     report = rehearse(service, monkeypatch)
 
     tables = [(table.database, table.restored_rows, table.state) for copy in report.copies for table in copy.tables]
-    assert (report.errors, service.restores) == ([], 1)
+    assert (report.errors, service.hosts.restores) == ([], 1)
     assert tables == [(database, rows, "same") for rows, database in enumerate(DATABASES, 1)]
     assert [copy.loaded for copy in report.copies] == ["database"] * 3
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -17,6 +16,7 @@ from govcloud.text import Text
 from operations.restore.plan import TableComparison
 from operations.restore.report import PlannedChange, RestoredCopy, record_restore_run
 from tests.inventories import clouds
+from tests.playbooks.host.local_calls import build_service
 
 REASON = Text("no", "不")
 
@@ -26,12 +26,9 @@ def service(tmp_path, monkeypatch):
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     (tmp_path / "office").mkdir()
     duties = {"supervise": {"office": {"evidence": f"file://{tmp_path}/office"}}}
-    hosts = SimpleNamespace(registry=clouds.hosts(clouds.topology() | {"duties": duties}))
-    cloud = hosts.registry.cloud
-    home = get_state_directory(cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
-    return SimpleNamespace(
-        name="db", path=tmp_path, cloud=cloud, inventory=hosts, digest="0" * 64, home=home, note=print
-    )
+    registry = clouds.hosts(clouds.topology() | {"duties": duties})
+    home = get_state_directory(registry.cloud.name, {"GOVCLOUD_HOME": str(tmp_path)})
+    return build_service(None, path=tmp_path, cloud=registry.cloud, registry=registry, digest="0" * 64, home=home)
 
 
 def record_rehearsal(service, *states: str, error: BaseException | None = None) -> Path:
@@ -126,6 +123,6 @@ def test_approval_used_before_restores_had_journals_stays_used(service) -> None:
     with record_restore_run(service, "restore") as report:
         for state in ("done", "not-done"):
             old = {"approval": {"statement": state}, "changes": [{"state": state}]}
-            (service.home.folder / f"restores/db/{state}-restore.json").write_text(json.dumps(old))
+            (service.deployed.home.folder / f"restores/db/{state}-restore.json").write_text(json.dumps(old))
 
         assert report.read_used_approvals() == {"done"}

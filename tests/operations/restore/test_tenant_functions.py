@@ -11,8 +11,16 @@ import pytest
 from operations.restore import postgresql
 from operations.restore.scratch import open_scratch_copy
 from playbooks.host.backup import restore_check, restore_import
-from playbooks.host.backup.restore_process import Failed, start
-from playbooks.host.backup.restore_tables import PARALLEL_SCAN, SESSION, Server, checksum_query
+from playbooks.host.backup.restore_process import start
+from playbooks.host.backup.restore_tables import (
+    PARALLEL_SCAN,
+    SESSION,
+    ChecksumTables,
+    MarkTables,
+    Server,
+    checksum_query,
+)
+from playbooks.host.calls import Failed
 from tests.operations.restore.local_service import open_local_service
 from tests.operations.restore.test_application_database import DECLARATION, OWN, point_tools_at, put_back
 from tests.playbooks.host.database.application_databases import SharedCluster, shared_cluster
@@ -124,11 +132,11 @@ def test_read_only_copy_of_an_older_backup_is_compared_and_sampled() -> None:
         service.site.pgbackrest("backup")
         with service.compare("own", service.read_time()) as report:
             assert {table.state for table in report.copies[0].tables} == {"same"}
-        at, live = service.run_tool("primary", "tables", "mark", "own")
+        at, live = vars(service.hosts.perform("primary", MarkTables("own"))).values()
         source = service.list_backups()["store"], datetime.fromisoformat(at), postgresql._flush_wal(service, "primary")
 
         with open_scratch_copy(service, "store", *source, pauses=True) as copy:
-            restored = service.run_tool("store", "tables", "survey", copy.socket, "own", "")["own"]
+            restored = service.hosts.perform("store", ChecksumTables("own", copy.socket))
             program = service.site.folder / "bin/restore_scratch.py"
             sample = service.site.run("/usr/bin/python3", program, "dump", copy.socket, "own", "rehearse-sample")
 

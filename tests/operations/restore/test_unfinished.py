@@ -22,6 +22,7 @@ from health.status.unfinished_restores import list_unfinished_restores
 from operations.restore import application, postgresql
 from operations.restore.report import PlannedChange
 from operations.restore.request import ComparedDatabase
+from playbooks.host.applications.file_import import ImportResult
 from tests.commands.recover.test_run import PATH, cloud
 from tests.commands.status.test_health import printed, sites
 from tests.dr_drills import city
@@ -43,10 +44,9 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Hosts:
             report.changes.append(PlannedChange(action="replace-database", second_person=False, database="d"))
         return ComparedDatabase(made.load and "digest", made.load or print)
 
-    made.load, made.server = None, made.inventory.registry.of_service("files")[0].name
-    made.answers[f"compare {made.server}"] = {"result": RESULT | {"overwrites": False}}
+    made.load, made.server = None, made.registry.of_service("files")[0].name
+    made.answers[f"compare {made.server}"] = {"reply": RESULT | {"overwrites": False}}
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
-    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
     monkeypatch.setattr(postgresql, "compare_databases", compare)
     return made
 
@@ -90,7 +90,7 @@ def test_a_repeat_empties_the_caches_even_if_nothing_differs_any_more(hosts, mon
     """The first run was killed just after it had replaced the database."""
     hosts.load, flushed = die, []
     run_until_killed(lambda: hosts.restore(put_back=True))
-    hosts.load, hosts.answers[f"compare {hosts.server}"] = None, {"result": RESULT | {"changes": 0}}
+    hosts.load, hosts.answers[f"compare {hosts.server}"] = None, {"reply": RESULT | {"changes": 0}}
     monkeypatch.setattr(application, "_flush_caches", flushed.append)
 
     for _ in range(2):
@@ -101,7 +101,7 @@ def test_a_lost_connection_is_reported_only_if_a_change_had_begun(hosts) -> None
     """A damaged record still counts."""
     answers = hosts.answers
     for action, count in (("compare", 0), ("put_back", 1)):
-        hosts.answers = answers | {f"{action} {one.name}": None for one in hosts.inventory.registry.of_service("files")}
+        hosts.answers = answers | {f"{action} {one.name}": None for one in hosts.registry.of_service("files")}
         assert hosts.restore(put_back=True).exit_code
         found = list_unfinished_restores(hosts.home, PATH)
         assert len(found) == count
@@ -111,11 +111,11 @@ def test_a_lost_connection_is_reported_only_if_a_change_had_begun(hosts) -> None
 
 def test_a_killed_load_of_files_is_settled_by_the_printed_command(hosts, monkeypatch, tmp_path) -> None:
     """The command line accepts that command as it is."""
-    monkeypatch.setattr("operations.restore.service.open_application", lambda *_: nullcontext(hosts))
+    monkeypatch.setattr("playbooks.controller.deployed_cloud.open_cloud", lambda *_: nullcontext(hosts))
     monkeypatch.setattr("operations.load_files.load_files", die)
     run_until_killed(lambda: load_data(Console("en"), hosts.path, hosts.name, "scans", tmp_path, None, yes=True))
     (found,) = list_unfinished_restores(hosts.home, hosts.path)
-    result = {"examples": {}, "loaded": 1, "same": 0, "conflicts": 0, "unsupported": 0}
+    result = ImportResult(loaded=1)
     monkeypatch.setattr("operations.load_files.load_files", lambda *_: result)
 
     assert run_cli(app, shlex.split(found.command)[1:]) == 0

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,25 +22,26 @@ from playbooks.host.applications.supervisor import Hold
 from tests.dr_drills.error_codes import raises_code
 from tests.inventories import clouds
 from tests.playbooks.host.applications.hosts import build_document, build_topology
+from tests.playbooks.host.local_calls import FROM_SOURCE, LocalHosts
 
 HOST = "roads-desk-east-1"
-HOLD = """
-import pathlib, sys
-from playbooks.host.applications import command, settings
-command.run_hold(settings.HostPaths(pathlib.Path(sys.argv[1])))
-"""
+ROOTED = "from playbooks.host.applications import settings as s; s.HostPaths.__init__.__defaults__ = (s.Path({!r}),)"
+
+
+class ApplicationHosts(LocalHosts):
+    """Only HOST is reachable."""
+
+    def _build_login(self, host, argv):
+        return argv if host == HOST else ["sh", "-c", "exit 255"]
 
 
 @pytest.fixture
-def service(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
+def service(tmp_path: Path) -> Iterator[Any]:
     """An application whose host HOST has an agent that obeys the hold. Its other hosts are unreachable."""
     registry, paths, notes = clouds.hosts(build_topology()), HostPaths(tmp_path), []
     for folder in (paths.configuration, paths.restore_lock.parent):
         folder.mkdir(parents=True)
-    monkeypatch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
-
-    def build_ssh_command(host: str, *_: str) -> list[str]:
-        return [sys.executable, "-c", HOLD if host == HOST else "exit(255)", str(tmp_path)]
+    hosts = ApplicationHosts(lambda: [sys.executable], f"{FROM_SOURCE}; {ROOTED.format(str(tmp_path))}")
 
     with HealthServer(
         "127.0.0.1", 0, lambda: Health(STARTING, is_held=True) if read_hold(paths) else Health(READY)
@@ -50,9 +50,14 @@ def service(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
         document["instance"] |= {"address": "127.0.0.1", "health_port": agent.server_address[1]}
         paths.active.write_text(json.dumps(document))
         Thread(target=agent.serve_forever, daemon=True).start()
-        access = {"inventory": SimpleNamespace(registry=registry), "build_ssh_command": build_ssh_command}
         yield SimpleNamespace(
-            name="roads-desk", cloud=registry.cloud, note=notes.append, notes=notes, paths=paths, **access
+            name="roads-desk",
+            cloud=registry.cloud,
+            note=notes.append,
+            notes=notes,
+            paths=paths,
+            hosts=hosts,
+            deployed=SimpleNamespace(registry=registry),
         )
         agent.shutdown()
 
@@ -65,7 +70,7 @@ def test_hold_lasts_until_its_end_and_names_unreachable_hosts(service) -> None:
         hold.end()
         assert read_hold(service.paths) is None
 
-    others = {host.name for host in service.inventory.registry.of_service("roads-desk")} - {HOST}
+    others = {host.name for host in service.deployed.registry.of_service("roads-desk")} - {HOST}
     assert {note.en.split()[0] for note in service.notes[1:]} == others != set()
 
 
@@ -73,7 +78,7 @@ def test_hold_ends_when_the_controller_is_gone(service) -> None:
     """Its connection closes without a release."""
     with WriteHold(service) as hold:
         hold.begin()
-        hold._steps[HOST].process.stdin.close()
+        hold._calls[HOST].process.stdin.close()
 
         assert wait_until(lambda: read_hold(service.paths) is None, 60, 0.05)
 

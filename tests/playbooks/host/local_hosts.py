@@ -116,6 +116,11 @@ class LocalHost:
         command, options = self._build_command(argv, user), {"env": ENVIRONMENT, "umask": 0o022, "input": stdin}
         return subprocess.run(command, stdout=subprocess.PIPE, timeout=TIMEOUT_S, check=check, **options).stdout
 
+    def build_entry(self, *argv: str) -> list[str]:
+        """Return the command that starts a program on the host, for a caller that starts the process itself."""
+        variables = (f"{name}={value}" for name, value in ENVIRONMENT.items())
+        return ["env", "-i", *variables, *map(str, self._build_command(argv, ""))]
+
     def install_files(self, files: Iterable[Mapping[str, Any]]) -> None:
         """Write files as a role lists them for `govcloud_host`, and run their `check` and `run` commands."""
         for file in files:

@@ -14,21 +14,24 @@ from typing import Any
 import pytest
 
 from govcloud.errors import InputInvalid
-from operations.load_files import send_directory
+from operations.load_files import read_archive
+from playbooks.controller.calls import CallFailed
 from playbooks.host.applications import folders
+from playbooks.host.applications.data_calls import LoadFiles
 from playbooks.host.applications.file_import import SMALL_BYTES, Entry, import_entries
 from playbooks.host.applications.files import write_file
 from playbooks.host.applications.reporting import InstallFailed
+from tests.playbooks.host.local_calls import FROM_SOURCE, LocalHosts
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, SECRET, Cluster, run_cluster
 
 pytestmark = NEEDS_STORE
 DATE = 1_550_000_000
-LOAD = """
-import sys, types
-from playbooks.host.applications import command, folders
-folders.build_store_url = lambda need: sys.argv[1]
-need = types.SimpleNamespace(key="scans", name=sys.argv[2])
-command.run_folder_command(types.SimpleNamespace(needs=[need], secrets={"scans": sys.argv[3]}), "load", "scans")
+SETTINGS = """
+import types
+from playbooks.host.applications import data_calls, folders
+folders.build_store_url = lambda need: {url!r}
+need = types.SimpleNamespace(key="scans", name="{name}:s3")
+data_calls.load_settings = lambda _: types.SimpleNamespace(needs=[need], secrets=dict(scans={secret!r}))
 """
 
 
@@ -39,7 +42,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 
 def load(cluster: Cluster, name: str, source: Path, secret: str = SECRET) -> dict[str, Any]:
-    return send_directory([sys.executable, "-c", LOAD, cluster.get_url(0), f"{name}:s3", secret], source, "host", print)
+    prelude = FROM_SOURCE + SETTINGS.format(url=cluster.get_url(0), name=name, secret=secret)
+    hosts = LocalHosts(lambda: [sys.executable], prelude)
+    return vars(hosts.perform("host", LoadFiles("scans"), chunks=read_archive(source)))
 
 
 def seal_and_import(cluster: Cluster, name: str, path: Path) -> None:
@@ -94,7 +99,7 @@ def test_a_directory_is_loaded_except_what_a_folder_cannot_hold(cluster: Cluster
     os.mkfifo(tmp_path / "pipe")
     cluster.open_s3(name).put("taken/inside", b"")
 
-    first, second = (load(cluster, name, tmp_path)["result"] for _ in range(2))
+    first, second = (load(cluster, name, tmp_path) for _ in range(2))
 
     assert [(one["loaded"], one["same"]) for one in (first, second)] == [(2, 0), (0, 2)]
     assert first["examples"] == {"\\xb0\\xb8": "unsupported", "pipe": "unsupported", "taken": "conflicts"}
@@ -106,7 +111,9 @@ def test_a_failure_at_either_end_is_no_success(cluster: Cluster, tmp_path: Path)
     name = cluster.add_account()
     write_file(tmp_path / "a", os.urandom(3 << 20))
 
-    assert load(cluster, name, tmp_path, "wrong")["error"] == "not-stored"
+    with pytest.raises(CallFailed) as refused:
+        load(cluster, name, tmp_path, "wrong")
+    assert refused.value.cause == "not-stored"
     with pytest.raises(InputInvalid):
         load(cluster, name, tmp_path / "gone")
 
@@ -171,6 +178,6 @@ def test_a_file_above_the_limit_is_named_without_being_sent(cluster: Cluster, tm
         (tmp_path / path).touch()
         os.truncate(tmp_path / path, size)
 
-    result = load(cluster, cluster.add_account(), tmp_path)["result"]
+    result = load(cluster, cluster.add_account(), tmp_path)
 
     assert (result["loaded"], result["examples"]) == (1, {"above": "unsupported", "huge": "unsupported"})

@@ -17,8 +17,9 @@ from playbooks.host.backup.restore_check import (
     list_differences,
     parse_checksums,
 )
-from playbooks.host.backup.restore_process import Failed, run
+from playbooks.host.backup.restore_process import run
 from playbooks.host.backup.restore_reader import TableReader
+from playbooks.host.calls import Failed
 
 READER = TableReader("reader", "pg_temp", {})
 SUMS: restore_check.Checksums = {"public.a": [3, "x"], "public.b": [0, "y"]}

@@ -42,7 +42,8 @@ def order(site: BackupSite) -> dict:
         "at": at,
         "segment": "",
         "target_timeline": "current",
-        "repository": "here",
+        "ended": 0,
+        "timeline": 1,
     }
 
 
@@ -54,11 +55,11 @@ from playbooks.host.backup import restore_scratch as scratch
 scratch.ROOT, scratch.SETTINGS = Path("{site.folder}"), Path("{site.settings}")
 scratch.ENCRYPTION_CONFIG_DIR = "{site.folder}/seals"
 scratch.RESERVE_PERCENT = 0
-scratch.build(Path(scratch.prepare("scratch", json.dumps({order}))))
-result = scratch.renew("scratch", "60")
+scratch.build(Path(scratch.PrepareScratch("scratch", scratch.ReplayOrder(**{order})).run(None)))
+result = scratch.RenewScratch("scratch", 60).run(None).phase
 """)
 
-    assert state == {"phase": "ready"}
+    assert state == "ready"
     assert site.sql("SELECT sum(n) FROM deeds", "SHOW max_connections", socket=site.folder / "scratch") == "3\n150"
 
 
@@ -72,7 +73,7 @@ from playbooks.host.database import patroni_restore as restore
 restore.LOCK = Path("{site.folder}/rebuild.lock")
 restore.pgbackrest = lambda *_: ["pgbackrest", "--stanza=db", f"--pg1-path={{restore.COPY}}"]
 """
-    site.python(f"{prepare}\nrestore.unpack(json.dumps({order}))", as_root=True)
+    site.python(f"{prepare}\nrestore.UnpackBackup('here', restore.ReplayOrder(**{order})).run(None)", as_root=True)
     copy = site.folder / "restore"
     site.start(copy / "data", "-o", f"-c unix_socket_directories={copy} -c archive_mode=off")
 

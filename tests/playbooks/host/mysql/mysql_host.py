@@ -13,8 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pymysql
+from pydantic_core import to_jsonable_python
 
 from inventories.derive import derive_inventory
+from playbooks.controller.calls import CallFailed
+from playbooks.host.mysql import restore_calls
 from playbooks.host.mysql.group import MemberStatus
 from playbooks.host.mysql.scratch import SCRATCH_SOCKET
 from playbooks.host.mysql.settings import HOME, PROGRAM, SOCKET, STATUS_PORT, WORK, ToolFailed
@@ -22,6 +25,7 @@ from playbooks.host.paths import COMMAND_FOLDER, PROGRAM_FOLDER
 from tests.dr_drills.pretence import AUTHORITY
 from tests.inventories import clouds
 from tests.playbooks.host import local_hosts
+from tests.playbooks.host.local_calls import LocalHosts
 from tests.playbooks.host.local_hosts import LocalHost, wait_for
 from tests.playbooks.host.mysql.backup_store import run_backup_store
 from tests.stacks.store.places import KEYS
@@ -34,6 +38,17 @@ SHOP, NEIGHBOUR = "shop_db", "shop2db"
 TIMEOUTS = {"PEER_TIMEOUT_S = 1.5": 60, "STALE_S = 4.0": 60}
 """On a busy machine, these would make the member look closed for a moment."""
 SESSION = {"autocommit": True, "connect_timeout": 60}
+CALLS = {
+    "backups": restore_calls.ListCopies,
+    "lost-history": restore_calls.FindLostHistory,
+    "compare": restore_calls.CompareRestored,
+    "inspect-dump": restore_calls.CompareDump,
+    "describe": restore_calls.DescribeDatabases,
+    "rehearse": restore_calls.RehearseRestore,
+    "put-back": restore_calls.PutBackDatabase,
+    "remove-scratch": restore_calls.RemoveScratch,
+    "restore-newest": restore_calls.RestoreNewest,
+}
 PRELUDE = f"""import os, sys, time
 sys.path.insert(0, "{PROGRAM_FOLDER}")
 from playbooks.host.mysql import backup, rehearsal, restore, server, settings
@@ -79,9 +94,17 @@ class MysqlHost:
         self.host = host
 
     def run_action(self, action: str, stdin: bytes = b"", **options: Any) -> Any:
-        """Return the result of `govcloud-mysql ACTION`. Raises ToolFailed with its error."""
+        """Return the result of one of CALLS, or else of `govcloud-mysql ACTION`. Raises ToolFailed with its error."""
+        if action in CALLS:
+            hosts = LocalHosts(
+                lambda: self.host.build_entry("python3"), f"import sys; sys.path.insert(0, '{PROGRAM_FOLDER}')"
+            )
+            try:
+                return to_jsonable_python(hosts.perform(MEMBER, CALLS[action](**options), chunks=[stdin]))
+            except CallFailed as failed:
+                raise ToolFailed(failed.cause, failed.detail) from failed
         output = self.host.run_program("govcloud-mysql", action, json.dumps(options), stdin=stdin, check=False)
-        (answer,) = (line for line in map(json.loads, output.splitlines()) if "progress" not in line)
+        answer = json.loads(output)
         if "error" in answer:
             raise ToolFailed(answer["error"], answer["detail"])
         return answer["result"]

@@ -12,7 +12,6 @@ import pymysql
 import pytest
 from pymysql.constants import ER
 
-from operations.restore.mysql import describe_phase
 from playbooks.host.mysql import scratch
 from playbooks.host.mysql.settings import DIVERGED, PROGRAM, SETTINGS, SOCKET, ToolFailed
 from playbooks.host.mysql.tables import PROGRAMS
@@ -84,8 +83,8 @@ restore.put_back(own, {database!r})
 """
 KILL_DOWNLOAD = """
 import json, select, signal, subprocess
-options = json.dumps({"at": time.time(), "databases": []})
-command = subprocess.Popen(["govcloud-mysql", "compare", options], stdout=subprocess.DEVNULL)
+compare = "from playbooks.host.mysql.restore import *; from playbooks.host.mysql.settings import load_settings as own"
+command = subprocess.Popen(["python3", "-c", f"{compare}; compare(own(), {time.time()}, [])"], cwd=sys.path[0])
 while not (found := subprocess.run(["pgrep", f"-P{command.pid}", "-f", "^restic.* restore "], stdout=-1).stdout):
     assert command.poll() is None
 restic = os.pidfd_open(int(found))
@@ -105,14 +104,14 @@ print(restore.scratch.FOLDER.exists())
 """
 PUT_BACK_IN_PARTS = """
 import json, threading
-from playbooks.host.mysql import rows, workers
+from playbooks.host.mysql import restore_calls, rows, workers
 rows.PART_BYTES, workers.LAG_CHECK_S, workers.MAX_LAG_S = 4096, 0, {max_lag}
 run, both, writing, seen = server.Server.run, threading.Event(), [], []
 def run_together(self, statement, *values):
     if isinstance(statement, bytes):
         writing.append(self)
         both.set() if len(writing) > 1 else both.wait(0.05 if workers.MAX_LAG_S < 0 else 60)
-        seen.append(restore.describe_progress(""))
+        seen.append(vars(restore_calls.measure_progress()))
         writing.remove(self)
     return run(self, statement, *values)
 server.Server.run = run_together
@@ -370,8 +369,7 @@ def test_tables_are_loaded_in_parts_at_once_unless_a_member_lags(mysql: MysqlHos
         mysql.query(SHOP, "DROP TABLE dense, wide")
         overlapped, progress = json.loads(mysql.run_python(PUT_BACK_IN_PARTS.format(max_lag=max_lag, database=SHOP)))
         assert (overlapped, len(progress), read_database(mysql, SHOP)) == (expected, 8, before)
-    first, last = (describe_phase("host", progress[index], 1).en for index in (0, -1))
-    assert ("rows 0% (" in first, " left" in last) == (True, True)
+    assert (progress[0]["phase"], progress[0]["detail"], progress[-1]["left_s"] is None) == ("load", "0%", False)
 
 
 def test_a_killed_download_leaves_no_process_and_no_files(mysql: MysqlHost) -> None:

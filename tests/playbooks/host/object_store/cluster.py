@@ -30,9 +30,12 @@ from jinja2 import Environment, StrictUndefined
 from obstore import sign
 from obstore.store import S3Store
 
+from playbooks.controller.calls import CallFailed
 from playbooks.controller.host_package import ROOT
 from playbooks.host.applications.bucket import Bucket
 from playbooks.host.applications.folders import is_folder_mounted
+from playbooks.host.object_store import restore_calls
+from tests.playbooks.host.local_calls import FROM_SOURCE, LocalHosts
 
 SWIFT_PYTHON = Path(sys.prefix, "tools/swift/bin/python")
 NEEDS_STORE = [
@@ -43,6 +46,15 @@ NEEDS_STORE = [
     ),
 ]
 PORTS = {"object": 6200, "container": 6201, "account": 6202, "proxy": 6205, "site-proxy": 6206}
+CALLS = {
+    "describe": restore_calls.DescribeHistory,
+    "compare": restore_calls.CompareFiles,
+    "put_back": restore_calls.PutBackFiles,
+    "reconcile": restore_calls.ReconcileFiles,
+    "remove_new": restore_calls.RemoveNewFiles,
+    "copy_beside": restore_calls.CopyFilesBeside,
+    "rehearse": restore_calls.RehearseFiles,
+}
 SECRET = "secret-of-the-test"
 OVERRIDES = "[DEFAULT]\nuser = root\npost_quorum_timeout = 10"
 ENTER = """
@@ -264,13 +276,15 @@ class Cluster:
             return bytes(store.get(path).bytes())
         return None
 
-    def restore(self, name: str, action: str, site: int = 0, **options: Any) -> dict[str, Any]:
-        """Run an action of the restore program, and return its result or its error."""
-        argv = self.build_command(site, "-m", "playbooks.host.object_store.restore", action, name, json.dumps(options))
-        done = subprocess.run(argv, capture_output=True, text=True, timeout=280, check=False)
-        assert done.returncode == 0, done.stderr
-        answer = json.loads(done.stdout.splitlines()[-1])
-        return dict(answer.get("result", answer))
+    def connect(self, site: int = 0, prelude: str = "") -> LocalHosts:
+        return LocalHosts(lambda: self.build_command(site), f"{FROM_SOURCE}\n{prelude}")
+
+    def restore(self, name: str, action: str, site: int = 0, prelude: str = "", **options: Any) -> dict[str, Any]:
+        """Make one of CALLS, and return the fields of its reply or the cause of its failure."""
+        try:
+            return vars(self.connect(site, prelude).perform("store", CALLS[action](name, **options)))
+        except CallFailed as failed:
+            return {"error": failed.cause, "detail": failed.detail}
 
     @contextmanager
     def mount(self, name: str, site: int, *, is_guarded: bool = True) -> Iterator[Path]:

@@ -14,21 +14,19 @@ from obstore.exceptions import PermissionDeniedError
 from obstore.store import S3Store
 
 from govcloud.polling import wait_until
+from playbooks.host.object_store.restore_calls import PutBackFiles
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
 
 pytestmark = NEEDS_STORE
 PART = 5 << 20
 ON_SMALL_VOLUME = """
 import subprocess
-from playbooks.host.object_store import restore
 subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "none", "/srv"], check=True, timeout=10)
-restore.main()
 """
 SLOWLY = """
 import time
 from playbooks.host.object_store import restore
 restore.FileRestore._copy = lambda *args, copy=restore.FileRestore._copy: (copy(*args), time.sleep(1))
-restore.main()
 """
 EXPIRE = """
 import sys
@@ -47,8 +45,8 @@ def read_all(store: S3Store) -> dict[str, bytes]:
 
 
 def restore(cluster: Cluster, name: str, at: float, under: str = "", site: int = 0) -> None:
-    done = cluster.restore(name, "put_back", site, at=at, under=under, may_overwrite=True)
-    assert (began := done.get("began")), done
+    began = time.time()
+    assert "error" not in cluster.restore(name, "put_back", site, at=at, under=under, may_overwrite=True)
     assert "error" not in cluster.restore(name, "remove_new", site, at=at, under=under, until=began)
 
 
@@ -239,11 +237,9 @@ def test_a_restore_stops_when_its_reader_is_gone_and_can_be_repeated(cluster: Cl
         store.put(path, content)
     options = {"at": time.time(), "under": "", "may_overwrite": True}
     store.delete(list(files))
-    argv = cluster.build_command(0, "-c", SLOWLY, "put_back", name, json.dumps(options))
-    with subprocess.Popen(argv, stdout=subprocess.PIPE) as process:
-        assert process.stdout
-        process.stdout.close()
-        assert process.wait(60) != 0
+    shown = []
+    with cluster.connect(0, SLOWLY).start("store", PutBackFiles(name, **options), shown.append):
+        assert wait_until(lambda: bool(shown), 60, 0.05)
     partial = read_all(store)
     assert partial.items() < files.items()
 
@@ -256,11 +252,10 @@ def test_a_restore_that_does_not_fit_changes_nothing(cluster: Cluster, name: str
     """The space is measured on a small file system here."""
     store = cluster.open_s3(name)
     store.put("a", os.urandom(2 << 20))
-    options = json.dumps({"at": time.time(), "under": "", "may_overwrite": True})
+    at = time.time()
     store.put("a", b"new")
-    argv = cluster.build_command(0, "-c", ON_SMALL_VOLUME, "put_back", name, options)
 
-    answer = json.loads(subprocess.run(argv, capture_output=True, check=True, timeout=60).stdout.splitlines()[-1])
+    answer = cluster.restore(name, "put_back", prelude=ON_SMALL_VOLUME, at=at, under="", may_overwrite=True)
 
     assert (answer["error"], read_all(store)) == ("no-space", {"a": b"new"})
 
@@ -276,11 +271,10 @@ def test_the_pass_after_the_database_swap_needs_space_only_for_what_it_copies(cl
         store.put(path, bytes(2 << 20))
 
     def reconcile(*, may_overwrite: bool) -> Any:
-        options = json.dumps({"at": at, "under": "", "may_overwrite": may_overwrite})
-        return json.loads(cluster.run_script(0, ON_SMALL_VOLUME, "reconcile", name, options).splitlines()[-1])
+        return cluster.restore(name, "reconcile", prelude=ON_SMALL_VOLUME, at=at, under="", may_overwrite=may_overwrite)
 
     assert reconcile(may_overwrite=True)["error"] == "no-space"
-    assert reconcile(may_overwrite=False)["result"]["files"] == 1
+    assert reconcile(may_overwrite=False)["files"] == 1
 
 
 def test_the_restore_test_finds_a_version_that_one_site_lacks(cluster: Cluster, name: str) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 import time
@@ -10,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster
+from tests.playbooks.host.object_store.cluster import CALLS, NEEDS_STORE, Cluster
 
 pytestmark = [*NEEDS_STORE, pytest.mark.bench, pytest.mark.timeout(3600)]
 MEMORY_LIMIT_MIB = 300
@@ -33,15 +32,13 @@ for file in glob.glob("/srv/node/data/containers/*/*/*/*.db"):
 
 
 def measure(cluster: Cluster, name: str, action: str, **options: Any) -> dict[str, Any]:
-    argv = cluster.build_command(0, "-m", "playbooks.host.object_store.restore", action, name, json.dumps(options))
-    began = time.monotonic()
-    with subprocess.Popen(argv, stdout=subprocess.PIPE) as process:
-        assert process.stdout
-        *progress, last = process.stdout
-        memory = os.wait4(process.pid, 0)[2].ru_maxrss >> 10
+    began, progress = time.monotonic(), []
+    with cluster.connect().start("store", CALLS[action](name, **options), progress.append) as running:
+        reply = running.wait()
+        memory = os.wait4(running.process.pid, 0)[2].ru_maxrss >> 10
     print(f"{action}: {time.monotonic() - began:.0f} s, {memory} MiB, {len(progress)} lines of progress")
     assert memory < MEMORY_LIMIT_MIB
-    return dict(json.loads(last)["result"])
+    return vars(reply)
 
 
 def test_a_million_overwritten_files_are_compared(cluster: Cluster) -> None:

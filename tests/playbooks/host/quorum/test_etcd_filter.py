@@ -112,7 +112,7 @@ def test_boot_check_and_restore_have_the_access_they_need(site, monkeypatch):
     assert patroni_boot.is_standby_cluster(cluster, LOOPBACK)
     assert patroni_boot.query_member(LOOPBACK, "cluster/member/list", {})["members"]
     for system in ("7", ""):
-        patroni_restore.reset_store(system, LOOPBACK)
+        patroni_restore.ResetClusterKeys(system, [LOOPBACK]).run(None)
     assert "kvs" not in site.call(PRIMARY, "kv/range", config)[1]
 
 

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import os
 import sys
 import time
 from collections.abc import Iterator
-from dataclasses import asdict, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 
@@ -16,13 +15,18 @@ import pytest
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from inventories.certificates import create_ca
 from operations.restore.plan import plan_changes, plan_rehearsal_load
-from operations.restore.transfer import transfer_dump
-from playbooks.host.backup import restore_load, restore_scratch
+from operations.restore.postgresql_transfer import relay_script
+from playbooks.host.backup import restore_scratch
 from playbooks.host.backup.restore_locks import retry_locking
-from playbooks.host.backup.restore_process import Failed
 from playbooks.host.backup.restore_tables import PARALLEL_SCAN, Server, list_checksum_queries
+from playbooks.host.backup.restore_types import (
+    PutBack,
+)
+from playbooks.host.calls import Failed
+from playbooks.host.program_call import RunProgram
 from tests.dr_drills.workloads.server import running
 from tests.operations.restore.local_service import OneServer
+from tests.playbooks.host.local_calls import LocalHosts, build_service
 
 ODD_NAME = '"Odd\'s 表 $$ *"'
 SCHEMA = f"""SET search_path = public;
@@ -49,7 +53,6 @@ def installed() -> Iterator[Server]:
         patch.setenv("PGPORT", str(started.port))
         patch.setenv("PGUSER", "postgres")
         patch.setenv("PATH", str(started.programs), prepend=":")
-        patch.setattr("operations.restore.host_program.ssh_environment", os.environ.copy)
         started.admin("ALTER ROLE postgres SET synchronous_commit = local")
         server = Server(str(started.folder))
         server.ask("CREATE DATABASE past OWNER permits")
@@ -75,12 +78,14 @@ def put_back(server: Server, table: str, through: str = "", **changed) -> list[s
 
 
 def load(server: Server, change, table: str = "", through: str = "", source: str = "past") -> list[str]:
-    request = asdict(change) | {"stamp": "1", "definition": restore_scratch.definition(server.socket, "past")}
+    request = PutBack(**vars(change), stamp="1", definition=restore_scratch.define_database(server, "past"))
+    one = OneServer(server.socket)
     if not through:
-        return OneServer(server.socket).copy(source, request)
-    dump = [sys.executable, restore_scratch.__file__, "dump", server.socket, source, change.action]
+        return one.copy(source, request)
+    dump = [f"{server.socket}/programs/restore_scratch.py", "dump", server.socket, source, change.action]
     dump = ["sh", "-c", f'"$@" {through}', "-", *dump, *(change.tables if table else ())]
-    return transfer_dump(dump, [sys.executable, restore_load.__file__, "load", server.socket], request, print)
+    with one.hosts.start("store", RunProgram(dump)) as dumping:
+        return relay_script(one.service, "primary", request, dumping.read_output())
 
 
 @pytest.mark.parametrize("accident", ["DROP TABLE", "TRUNCATE"])
@@ -119,7 +124,7 @@ def test_restarted_sequence_moves_past_the_restored_rows(server: Server) -> None
         ("people", {}, "foreign key"),
         ("pets", {"overwrites": False}, "no longer empty"),
         ("pets", {"through": "| sed s/^1$/2/"}, "differs from the restored"),
-        ("pets", {"through": "; exit 1"}, "unchanged: $"),
+        ("pets", {"through": "; exit 1"}, "unchanged: exit code 1"),
         ("pets", {"room": 1 << 60}, "MB free"),
         ("", {"overwrites": False}, "already exists"),
     ],
@@ -273,5 +278,8 @@ def test_lock_failure_names_the_blocking_session(server: Server, monkeypatch: py
 
 def test_connection_lost_after_the_whole_dump_is_unknown() -> None:
     """The commit may have happened."""
+    hosts = LocalHosts(lambda: ["sh", "-c", "grep -qx end; exit 255"])
     with pytest.raises(OutcomeUnknown):
-        transfer_dump(["true"], ["sh", "-c", "cat >/dev/null; exit 255"], {"database": "db"}, print)
+        relay_script(
+            build_service(hosts), "primary", PutBack("replace-rows", "db", {}, overwrites=True, room=0), [b"x\n"]
+        )
