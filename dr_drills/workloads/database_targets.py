@@ -42,7 +42,7 @@ def list_database_targets(
 
 
 def list_usable_probe_databases(fleet: Fleet, credentials: ProbeCredentials) -> tuple[ProxiedDatabase, ...]:
-    """Return the built-in SQL probe's databases that have a password. Deployments by older releases have none."""
+    """Return the built-in SQL probe's databases that have a password. A first deployment generates it."""
     return tuple(one for one in fleet.list_probe_databases() if one.secret_name in credentials.passwords)
 
 

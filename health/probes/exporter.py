@@ -101,7 +101,7 @@ class HostReading:
     `lost_wal` is how many seconds ago it last lost a WAL file, by repository and reason.
     `database_sizes` is by database, and is empty unless the host is a primary with applications' databases.
     `etcd_filter_up` is whether the etcd access filter is running; None if the host has never run one.
-    `running_units` are the running systemd units of govcloud; None if an earlier release set up the exporter.
+    `running_units` are the running systemd units of govcloud.
     """
 
     skew: float
@@ -118,7 +118,7 @@ class HostReading:
     database_sizes: Mapping[str, DatabaseSize] = field(default_factory=dict)
     etcd_filter_up: bool | None = None
     flows: Mapping[str, FlowReading] = field(default_factory=dict)
-    running_units: frozenset[str] | Unknown | None = None
+    running_units: frozenset[str] | Unknown = frozenset()
     watches: WatchReading = field(default_factory=WatchReading)
 
     def free_bytes_at(self, path: str) -> float | None:
@@ -185,13 +185,11 @@ def parse_samples(text: str, name_pattern: str = ANY_METRIC) -> Iterator[Sample]
             continue
 
 
-def _parse_running_units(samples: list[Sample]) -> frozenset[str] | Unknown | None:
+def _parse_running_units(samples: list[Sample]) -> frozenset[str] | Unknown:
     collectors = {
         labels.get("collector"): ok for name, labels, ok in samples if name == "node_scrape_collector_success"
     }
-    if "systemd" not in collectors:
-        return None
-    if not collectors["systemd"]:
+    if not collectors.get("systemd"):
         return Unknown(
             Text(
                 "systemd does not answer the exporter: see systemctl status dbus",

@@ -85,9 +85,9 @@ def list_hosts_views(fleet: Fleet, readings: Readings) -> Iterator[HostsView]:
 
 def _list_stopped_units(host: Host, reading: HostReading | Unknown) -> tuple[str, ...] | Unknown:
     """Return the required units that do not run. S71 reports a host without metrics, and S74 covers chrony."""
-    if isinstance(reading, Unknown) or (running := reading.running_units) is None:
+    if isinstance(reading, Unknown):
         return ()
-    if isinstance(running, Unknown):
+    if isinstance(running := reading.running_units, Unknown):
         return running
     return tuple(unit for unit in list_units(host) if unit not in running and unit != CHRONY_UNIT)
 

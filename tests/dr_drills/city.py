@@ -27,9 +27,10 @@ from health.readings import Readings
 from health.stalls import WATCH_UNITS
 from inventories.components import Component
 from inventories.derive import derive_inventory
-from inventories.fleet import Fleet
+from inventories.fleet import Fleet, Host
 from inventories.hosts import HostRegistry, build_host_registry
 from inventories.settings.backup import ARCHIVE_COMMAND
+from inventories.units import list_units
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 from topology.model import Cloud
@@ -92,7 +93,7 @@ def well() -> Readings:
         read_health: {p.name: HealthReading("ready" if p.active else "standby", p.site, "10.64.0.9") for p in apps},
         read_proxy: {p.name: ProxyReading({"citizen-db-write": (PRIMARY,)}) for p in everyone().of_kind("dns")},
         read_repository: {p.name: RepositoryReading(31) for p in everyone().of_kind("repository")},
-        read_host: {p.name: _build_host_reading(p.site, p._variables.get("backup_stanzas", [])) for p in all_hosts},
+        read_host: {p.name: _build_host_reading(p) for p in all_hosts},
     }
     return Readings(responses | _build_application_readings())
 
@@ -158,7 +159,8 @@ def _build_etcd_reading(host: str, members: list[dict[str, str]]) -> EtcdReading
     return EtcdReading(f"id of {host}", f"id of {members[0]['name']}", 3, "3.4.23", 40960, False, ())
 
 
-def _build_host_reading(site: str, stanzas: list[dict[str, str]]) -> HostReading:
+def _build_host_reading(host: Host) -> HostReading:
+    site, stanzas = host.site, host._variables.get("backup_stanzas", [])
     trips = {}
     for pair, milliseconds in ROUND_TRIP_MS.items():
         if site in pair:
@@ -166,5 +168,13 @@ def _build_host_reading(site: str, stanzas: list[dict[str, str]]) -> HostReading
     backups = {stanza["name"]: BackupAges(full=86_400, incremental=1200, archived=30) for stanza in stanzas}
     watches = WatchReading(dict.fromkeys(WATCH_UNITS, 2.0))
     return HostReading(
-        0.1, "1.5.0", trips, backups, {"/": 9e9}, failover=AgentReading(2.0), etcd_filter_up=True, watches=watches
+        0.1,
+        "1.5.0",
+        trips,
+        backups,
+        {"/": 9e9},
+        failover=AgentReading(2.0),
+        etcd_filter_up=True,
+        running_units=frozenset(list_units(host)),
+        watches=watches,
     )

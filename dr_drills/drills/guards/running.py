@@ -115,7 +115,7 @@ def _is_locked(mark: Path) -> bool:
 
 
 def _list_live_runs(etcd: EtcdClient) -> set[str]:
-    """Return the runs registered as running in etcd, and the drill lock's holder: old releases do not register."""
+    """Return the runs registered as running in etcd, and the drill lock's holder: it may not have registered yet."""
     names = {parse_run_id(entry) for entry in etcd.get_prefix(RUNNING_PREFIX)}
     lock = etcd.get_key(DRILL_LOCK_KEY)
     holder = DrillLockHolder.parse(lock.text) if lock else None

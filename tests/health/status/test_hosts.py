@@ -43,6 +43,5 @@ def test_every_required_unit_is_reported_unless_it_runs(state):
 
 
 def test_units_are_unknown_if_systemd_does_not_answer():
-    """A host of an earlier release has no such collector, and must not block scheduled drills."""
     assert check_host(STANDBY, f"{COLLECTOR} 0") == [("S75", "unknown", STANDBY)]
-    assert check_host(STANDBY) == []
+    assert check_host(STANDBY) == [("S75", "unknown", STANDBY)]

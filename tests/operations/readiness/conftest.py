@@ -24,6 +24,7 @@ from health.probes.watches import DivergedSpace
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
 from inventories.hosts import build_host_registry
+from inventories.units import list_units
 from operations.readiness.checks import CHECKS, run_check
 from operations.readiness.evidence import HostEvidence, RecoveryEvidence
 from operations.readiness.routine import record_renewal_run
@@ -49,7 +50,12 @@ STORE_SERVER = ObjectServerReading("2.38", (), in_sync=True, free_bytes=1 << 30,
 def build_readings(fleet):
     readings, members = city.well(), [host.name for host in fleet.of_kind("mysql")]
     known = readings.of(read_host)
-    hosts = {host.name: known.get(host.name, known[f"quorum-{host.site}-1"]) for host in fleet.hosts}
+    hosts = {
+        host.name: replace(
+            known.get(host.name, known[f"quorum-{host.site}-1"]), running_units=frozenset(list_units(host))
+        )
+        for host in fleet.hosts
+    }
     proxies = {"citizen-db-write": (city.PRIMARY,), "content-write": (members[0],)}
     for reader, responses in {
         read_host: {
