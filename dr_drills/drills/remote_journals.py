@@ -10,7 +10,7 @@ from typing import Any
 
 from dr_drills.drills.failover_tools import FailoverTools, build_fleet
 from dr_drills.drills.runs import RecordedRun, find_run
-from dr_drills.evidence.journal.break_glass import list_unfinished_runs_without_quorum
+from dr_drills.evidence.approvals.break_glass import list_unfinished_runs_without_quorum
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
 from dr_drills.evidence.journal.etcd_store import read_etcd_head
 from dr_drills.evidence.journal.event import parse_event

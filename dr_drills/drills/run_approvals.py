@@ -25,6 +25,7 @@ from dr_drills.evidence.approvals.approval import (
     verify_approval,
 )
 from dr_drills.evidence.approvals.approvers_file import load_approvers
+from dr_drills.evidence.approvals.break_glass import resume_without_quorum
 from dr_drills.evidence.approvals.operator_identity import (
     get_operator_name,
     get_operator_names,
@@ -33,7 +34,6 @@ from dr_drills.evidence.approvals.operator_identity import (
 )
 from dr_drills.evidence.approvals.plan_file import PLANS_FOLDER, format_approve_command, save_plan_file
 from dr_drills.evidence.approvals.statement import ApprovalStatement
-from dr_drills.evidence.journal.break_glass import resume_without_quorum
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.heads import write_text_atomically
 from govcloud.errors import GateRefused, InputInvalid

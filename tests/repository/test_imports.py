@@ -74,11 +74,17 @@ def test_subpackages_of_dr_drills_import_in_one_direction() -> None:
 
 
 def imports_among_subpackages(sources: Collection[Source]) -> Mapping[str, set[str]]:
-    """Treat each subpackage, such as `topology.review`, as one module."""
+    """Return the imports between the entries of each folder, with every subfolder as one entry.
+
+    The top-level packages are left to the rule `direction`, which has their two exceptions.
+    """
     graph = defaultdict(set)
-    for module, targets in imports_among(sources).items():
-        own = ".".join(module.split(".")[:2])
-        graph[own] |= {".".join(target.split(".")[:2]) for target in targets} - {own}
+    for module, targets in imports_among(sources, with_types=True).items():
+        for target in targets:
+            own, other = module.split("."), target.split(".")
+            depth = next((index for index, (a, b) in enumerate(zip(own, other, strict=False)) if a != b), 0)
+            if depth:
+                graph[".".join(own[: depth + 1])].add(".".join(other[: depth + 1]))
     return graph
 
 
@@ -89,12 +95,15 @@ def test_subpackages_import_in_one_direction() -> None:
     TopologicalSorter(imports_among_subpackages(product)).prepare()
 
 
-def test_subpackages_that_import_each_other_are_noticed() -> None:
+@pytest.mark.parametrize("parent", ["health", "playbooks.host"])
+@pytest.mark.parametrize("block", ["def show() -> None", "if TYPE_CHECKING"])
+def test_subpackages_that_import_each_other_are_noticed(parent: str, block: str) -> None:
     """No module is part of a circle here."""
+    folder = parent.replace(".", "/")
     sources = [
-        Source("health/kinds/etcd.py", "from health.status.view import failed\n"),
-        Source("health/status/view.py", ""),
-        Source("health/status/report.py", "from health.kinds.etcd import KIND\n"),
+        Source(f"{folder}/kinds/etcd.py", f"from {parent}.status.view import failed\n"),
+        Source(f"{folder}/status/view.py", ""),
+        Source(f"{folder}/status/report.py", f"{block}:\n    from {parent}.kinds.etcd import KIND\n"),
     ]
 
     TopologicalSorter(imports_among(sources)).prepare()

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from dr_drills.evidence.journal.break_glass import (
+from dr_drills.evidence.approvals.break_glass import (
     compute_break_glass_digest,
     read_newest_member_journal,
     resume_without_quorum,
