@@ -17,6 +17,7 @@ SLOWEST_PATHS = (
     "dr_drills/evidence/report/",
     "dr_drills/failover/",
     "dr_drills/faults/",
+    "dr_drills/recovery/",
     "dr_drills/repair/",
     "dr_drills/workloads/",
     "examples/",

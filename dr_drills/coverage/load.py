@@ -58,7 +58,7 @@ def read_etcd_journals(etcd: EtcdClient, known: Collection[str], note: NoteCallb
 
 def _fetch_other_journals(deployed: DeployedCloud, known: Collection[str]) -> Iterator[JournalEvents]:
     try:
-        if etcd := load_journal_replicas(deployed.path, deployed.registry, deployed.note).quorum:
+        if etcd := load_journal_replicas(deployed).quorum:
             yield from read_etcd_journals(etcd, known, deployed.note)
     except GovcloudError as error:
         deployed.note(_describe_missing_runs(error))

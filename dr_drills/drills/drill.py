@@ -151,7 +151,7 @@ def heal_runs(deployed: DeployedCloud, name: str, find_lab: FindLab, on_event: E
     Faults are undone with the fault injector that injected them. In a lab, this needs no network access or credentials.
     """
     note = deployed.note
-    replicas, lab = load_journal_replicas(deployed.path, deployed.registry, deployed.note), find_lab(deployed.cloud)
+    replicas, lab = load_journal_replicas(deployed), find_lab(deployed.cloud)
     with hold_drill_lock(deployed.home, "govcloud drill heal", note) as folder, ExitStack() as sessions:
         host_injector = cache(lambda: sessions.enter_context(build_host_fault_injector(deployed.inventory)))
         etcd_unavailable = fetch_open_runs(replicas, folder, name, note)

@@ -23,7 +23,6 @@ from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.home import get_state_directory, get_state_root, list_local_clouds
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
-from inventories.hosts import HostRegistry
 from inventories.loading import use_topology_routes
 from inventories.operator_credentials import issue_operator_credentials
 from playbooks.controller.deployed_cloud import DeployedCloud
@@ -41,15 +40,14 @@ def get_journal_replicas(tools: FailoverTools) -> ReplicationTargets:
     )
 
 
-def load_journal_replicas(path: Path, hosts: HostRegistry, note: NoteCallback) -> ReplicationTargets:
+def load_journal_replicas(deployed: DeployedCloud) -> ReplicationTargets:
     """Return the remote journal locations, leaving out etcd if the cloud's credentials are unavailable."""
-    state_directory = get_state_directory(hosts.cloud.name, os.environ)
-    places = list_head_archives(hosts.cloud, state_directory)
+    hosts, note = deployed.registry, deployed.note
+    places = list_head_archives(deployed.cloud, deployed.home)
     try:
-        found = issue_operator_credentials(state_directory, os.environ, note)
-        if found is None:
+        if (found := deployed.operator) is None:
             return ReplicationTargets.from_clusters((), places)
-        use_topology_routes(hosts, path, os.environ, note)
+        use_topology_routes(hosts, deployed.path, os.environ, note)
         return ReplicationTargets.from_clusters(
             build_etcd_clients(build_fleet(hosts), ProbeCredentials.from_operator_keys(found)), places
         )

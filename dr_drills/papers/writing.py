@@ -111,7 +111,7 @@ def load_stored_runs(deployed: DeployedCloud, *, is_offline: bool) -> list[Store
     if not is_offline:
         try_pull_state(home, note)
     if not is_offline and home.folder.is_dir():
-        targets = load_journal_replicas(deployed.path, deployed.registry, deployed.note)
+        targets = load_journal_replicas(deployed)
     return list_stored_runs(deployed.cloud, home, OffSiteHeads(targets, note))
 
 

@@ -137,7 +137,7 @@ def remove_test_failovers(deployed: DeployedCloud, *, with_kept: bool) -> Remova
     try_pull_state(home, note)
 
     def find_replicas() -> ReplicationTargets:
-        return load_journal_replicas(deployed.path, deployed.registry, deployed.note).heads_only()
+        return load_journal_replicas(deployed).heads_only()
 
     remover, total = LeftoverRemover(home, find_replicas, note), RemovalOutcome()
     for site in _list_test_sites(cloud, list_unremoved_tests(home)):

@@ -174,7 +174,7 @@ def record_restore_run(service: RestoreService, kind: str) -> Iterator[RestoreRe
     folder, run = home.folder / RESTORES_FOLDER, f"{service.name}-{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     facts = {"restore": kind, "cloud": service.cloud.name, "service": service.name, "operator": get_operator_name()}
     facts["time_zone"] = name_time_zone(service.cloud.time_zone)
-    heads = load_journal_replicas(service.deployed.path, service.deployed.registry, service.note).heads_only()
+    heads = load_journal_replicas(service.deployed).heads_only()
     with (
         hold_restore_lock(home, service.name, service.note, is_test=kind == "rehearsal"),
         Journal.begin(

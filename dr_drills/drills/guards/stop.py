@@ -63,7 +63,7 @@ class StopResult:
 
 def connect_stop_switch(deployed: DeployedCloud) -> StopSwitch:
     """Return a cloud's stop switch (the flag of `drill stop`). Without the cloud's credentials, it is local only."""
-    return StopSwitch(deployed.home, load_journal_replicas(deployed.path, deployed.registry, deployed.note).stores)
+    return StopSwitch(deployed.home, load_journal_replicas(deployed).stores)
 
 
 def stop_drills(deployed: DeployedCloud, reason: str, stall_s: float) -> StopResult:

@@ -15,12 +15,10 @@ from dr_drills.evidence.journal.file import HEAD, Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from govcloud.text import Text
-from inventories.hosts import build_host_registry
 from inventories.operator_credentials import OperatorCredentials
+from playbooks.controller.deployed_cloud import open_cloud
 from tests.dr_drills.evidence.journal.conftest import Trio
 from tests.dr_drills.pretence import AUTHORITY, OPERATOR
-from topology.addressing.ledger import load_address_plan
-from topology.load import load_cloud
 
 pytestmark = pytest.mark.slow
 
@@ -108,9 +106,7 @@ def test_cloud_without_credentials_has_no_replicas(
 ) -> None:
     """An unconfigured cloud is not an error."""
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
-    cloud = load_cloud(topology_of_nobody)
-    hosts = build_host_registry(cloud, load_address_plan(cloud, topology_of_nobody))
-    found = load_journal_replicas(topology_of_nobody, hosts, lambda _: None)
+    found = load_journal_replicas(open_cloud(topology_of_nobody, lambda _: None))
     assert found.quorum is None
 
 

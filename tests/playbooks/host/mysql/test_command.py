@@ -119,18 +119,19 @@ restore.put_back(own, {database!r})
 print(json.dumps([both.is_set(), seen]))
 """
 DROP_CONNECTION = f"""
-from playbooks.host.mysql import command
-(reader, writer), run, command.PROGRESS_INTERVAL_S = os.pipe(), server.Server.run, 0.2
-output = os.dup(1)
-os.dup2(writer, 1)
+import threading
+from playbooks.host import calls
+from playbooks.host.mysql.restore_calls import PutBackDatabase
+(reader, writer), run, output = os.pipe(), server.Server.run, os.dup(1)
+os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
 def run_for_ever(self, statement, *values):
     if isinstance(statement, bytes):
-        os.dup2(writer, reader)  # nobody reads the progress any more
         os.write(output, b"dropped")
+        threading.Timer(0.5, os.close, [writer]).start()
         run(self, "DO BENCHMARK(1e12, SHA1(RAND()))")
     return run(self, statement, *values)
 server.Server.run = run_for_ever
-command.main(["put-back", '{{"database": "{SHOP}"}}'])
+calls.answer(PutBackDatabase("{SHOP}"), os.fdopen(reader, "rb"))
 """
 READ_LEFTOVERS = "SHOW DATABASES WHERE `Database` IN ('govcloud_loading', 'govcloud_swap')"
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 import time
@@ -141,11 +140,12 @@ def test_an_upload_that_spans_the_start_of_a_restore_keeps_its_parts(cluster: Cl
     if ends_first:
         writer.close()
 
-    removed = cluster.restore(name, "remove_new", at=at, under="", until=until)
+    history = cluster.restore(name, "remove_new", at=at, under="", until=until)
 
     if not ends_first:
         writer.close()
-    assert (removed["files"], read_all(store)) == (3, {"spanning": content})
+    assert read_all(store) == {"spanning": content}
+    assert len(content) <= history["bytes"] < len(content) + PART // 2
 
 
 def test_the_applications_key_cannot_reach_or_disable_the_history(cluster: Cluster, name: str) -> None:
@@ -283,12 +283,10 @@ def test_the_restore_test_finds_a_version_that_one_site_lacks(cluster: Cluster, 
     store.put("a", b"old")
     with cluster.without(2):
         store.put("a", b"new")
-    script = "from playbooks.host.object_store import restore; restore.SETTLE_SECONDS = 0; restore.main()"
+    script = "from playbooks.host.object_store import restore; restore.SETTLE_SECONDS = 0"
 
     def rehearse(site: int) -> tuple[int, int]:
-        argv = cluster.build_command(site, "-c", script, "rehearse", name, "{}")
-        output = subprocess.run(argv, capture_output=True, check=True, timeout=60).stdout
-        result = json.loads(output.splitlines()[-1])["result"]
+        result = cluster.restore(name, "rehearse", site, script)
         return result["same"], result["changed"]
 
     assert (rehearse(0), rehearse(2)) == ((2, 0), (0, 2))
