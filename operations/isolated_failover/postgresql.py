@@ -24,7 +24,7 @@ from operations.isolated_failover.production import (
 from operations.isolated_failover.roles import RoleRunner
 from operations.isolated_failover.streams import HostCommand, build_copy_error, pipe_commands
 from operations.restore.postgresql_hosts import list_stanzas
-from operations.restore.scratch import open_scratch_copy
+from operations.restore.postgresql_scratch import open_scratch_copy
 from operations.restore.service import RestoreService
 from playbooks.controller.connections import HostConnections
 from playbooks.controller.deployed_cloud import DeployedCloud

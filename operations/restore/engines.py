@@ -8,7 +8,7 @@ from typing import Protocol
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
-from operations.restore import mysql, postgresql, postgresql_dumps, rebuild, redis
+from operations.restore import mysql, postgresql, postgresql_dumps, postgresql_rebuild, redis
 from operations.restore.dump_files import DumpOptions
 from operations.restore.report import RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
@@ -74,6 +74,6 @@ DUMP_SIGNATURES = {
 CACHE_FLUSHERS: Mapping[str, CacheFlusher] = {"redis": redis}
 
 # After the loss of all volumes, a database either has a procedure of its own, or names the time for a normal restore.
-CLUSTER_REBUILDERS = {"postgresql": rebuild.rebuild_cluster}
+CLUSTER_REBUILDERS = {"postgresql": postgresql_rebuild.rebuild_cluster}
 REBUILD_TIME_FINDERS = {"mysql": mysql.find_rebuild_time}
 REBUILD_FINISHERS = {"mysql": mysql.finish_rebuild}

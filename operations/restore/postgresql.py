@@ -25,11 +25,11 @@ from operations.restore.plan import (
 )
 from operations.restore.postgresql_hosts import build_no_primary_error, find_primary, list_stanzas, require_primary
 from operations.restore.postgresql_plan import add_definitions, compare_surveys, plan_database, plan_table
+from operations.restore.postgresql_scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
 from operations.restore.postgresql_transfer import PHASES, copy_to_primary
 from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
-from operations.restore.scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
 from operations.restore.service import RestoreService
 from playbooks.controller.calls import OtherRevision
 from playbooks.host.backup.restore_issued import FindIssuedValues

@@ -9,8 +9,8 @@ from threading import Event
 
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
+from operations.restore.postgresql_scratch import ScratchCopy
 from operations.restore.progress import ProgressPrinter
-from operations.restore.scratch import ScratchCopy
 from operations.restore.service import RestoreService
 from playbooks.controller.calls import CallFailed, OtherRevision
 from playbooks.host.backup.restore_load import LoadScript

@@ -44,7 +44,7 @@ def test_secret_in_the_environment_is_named_and_not_written(topology, monkeypatc
 def test_only_the_readiness_timer_publishes_its_result(topology, monkeypatch, is_timer):
     """Otherwise a run by hand would hide that the timer has stopped."""
     published = []
-    monkeypatch.setattr("operations.readiness.publish.publish_readiness", lambda *given: published.append(given[1]))
+    monkeypatch.setattr("operations.readiness.publish.publish_readiness", lambda *given: published.append(given[-1]))
     units = build_maintenance_units(load_cloud(topology), topology, None, None)
     (service,) = (text for name, text in units.items() if "readiness" in name and name.endswith(".service"))
     timer_argv = shlex.split(service.partition("ExecStart=")[2].splitlines()[0])[1:]

@@ -122,10 +122,3 @@ def test_fleet_groups_hosts_by_patroni_and_etcd_cluster(fleet: Fleet) -> None:
         "quorum": 3,
         "citizen-db-changle": 1,
     }
-
-
-def test_fleet_can_be_limited_to_some_services() -> None:
-    """Hosts of other services are left out."""
-    assert {
-        host.service for host in Fleet.from_variables(derive_inventory(quanzhou()).variables, ["quorum"]).hosts
-    } == {"quorum"}

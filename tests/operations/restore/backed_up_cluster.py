@@ -13,8 +13,8 @@ import psycopg
 import pytest
 
 from operations.restore import postgresql
+from operations.restore.postgresql_scratch import open_scratch_copy
 from operations.restore.request import RestoreRequest
-from operations.restore.scratch import open_scratch_copy
 from playbooks.host.backup.restore_access import APPLICATION_COMMENT
 from tests.operations.restore.local_service import LocalService, open_local_service
 from tests.playbooks.host.backup.application_view import ApplicationView, describe_application_view

@@ -17,10 +17,10 @@ import pytest
 
 from govcloud.text import Text
 from inventories.certificates import create_ca, issue_certificate
-from operations.restore import postgresql, postgresql_hosts, scratch
+from operations.restore import postgresql, postgresql_hosts, postgresql_scratch
+from operations.restore.postgresql_scratch import ScratchCopy
 from operations.restore.postgresql_transfer import copy_to_primary
 from operations.restore.request import RestoreRequest
-from operations.restore.scratch import ScratchCopy
 from playbooks.host.backup.restore_types import (
     PutBack,
 )
@@ -148,7 +148,7 @@ def open_local_service(replaced: Mapping[str, object] | None = None) -> Iterator
         )
         site.run("mkdir", site.folder / "scratch")
         _encrypt_repository(site)
-        for module in (postgresql, postgresql_hosts, scratch):
+        for module in (postgresql, postgresql_hosts, postgresql_scratch):
             patch.setattr(module, "list_stanzas", lambda _: {"store": ["db"]})
         yield LocalService(site)
 

@@ -14,8 +14,8 @@ from dr_drills.evidence.approvals.approval import sign_approval
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.home import get_state_directory
 from operations.restore import application, postgresql, run
+from operations.restore.postgresql_scratch import ScratchCopy
 from operations.restore.report import RestoreReport
-from operations.restore.scratch import ScratchCopy
 from playbooks.controller.calls import decode_reply
 from playbooks.host.backup.restore_survey import DatabaseSurvey
 from playbooks.host.object_store import restore_calls
@@ -37,7 +37,7 @@ ACTIONS = {
 class Hosts:
     """Stands in for `RestoreService`, its cloud and its hosts. `answers` replaces a host's reply; `steps` are the calls."""
 
-    name, digest, repository = "roads-cases", "0" * 64, ""
+    name, digest, repository, operator = "roads-cases", "0" * 64, "", None
 
     def __init__(self, folder: Path) -> None:
         data = clouds.topology(files=clouds.service("object-store"))

@@ -15,7 +15,7 @@ import pytest
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from operations.restore import postgresql_transfer
 from operations.restore.plan import plan_changes
-from operations.restore.scratch import ScratchCopy
+from operations.restore.postgresql_scratch import ScratchCopy
 from playbooks.controller.calls import RunningCall
 from playbooks.host import calls
 from playbooks.host.backup import restore_scratch, restore_stream

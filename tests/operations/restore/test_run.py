@@ -12,7 +12,7 @@ from dr_drills.evidence.approvals.approval import sign_approval
 from dr_drills.evidence.approvals.statement import ApprovalStatement
 from govcloud.home import get_state_directory
 from operations.restore import postgresql, run
-from operations.restore.scratch import ScratchCopy
+from operations.restore.postgresql_scratch import ScratchCopy
 from playbooks.host.backup.restore_survey import DatabaseSurvey
 from tests.inventories import clouds
 from tests.lab.serve.approvers import create_approvers

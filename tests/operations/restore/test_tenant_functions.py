@@ -9,7 +9,7 @@ from datetime import datetime
 import pytest
 
 from operations.restore import postgresql
-from operations.restore.scratch import open_scratch_copy
+from operations.restore.postgresql_scratch import open_scratch_copy
 from playbooks.host.backup import restore_check, restore_import
 from playbooks.host.backup.restore_process import start
 from playbooks.host.backup.restore_tables import (

@@ -71,6 +71,7 @@ def build_service(hosts: Any, name: str = "db", **members: Any) -> RestoreServic
     host = SimpleNamespace(name="primary", address="127.0.0.1", backup=SimpleNamespace(stanza=name))
     defaults = {
         "note": print,
+        "operator": None,
         "fleet": SimpleNamespace(get_host=lambda _: host),
         "registry": SimpleNamespace(of_service=lambda _: [host], of_kind=lambda _: ()),
         "cloud": SimpleNamespace(services={name: SimpleNamespace(kind="postgresql")}),

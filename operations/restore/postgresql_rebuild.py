@@ -29,9 +29,9 @@ from operations.restore.postgresql_hosts import (
     list_backups,
     list_stanzas,
 )
+from operations.restore.postgresql_scratch import choose_backup, choose_target_timeline
 from operations.restore.progress import PROGRESS_SECONDS, describe_progress, show_progress
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport, record_restore_run
-from operations.restore.scratch import choose_backup, choose_target_timeline
 from operations.restore.service import RestoreService
 from playbooks.controller.connections import CALL_TIMEOUT_S
 from playbooks.host.backup.restore_scratch import ArchiveEnd, FindArchiveEnd

@@ -16,8 +16,8 @@ from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
-from operations.restore import rebuild
-from operations.restore.rebuild import rebuild_cluster
+from operations.restore import postgresql_rebuild as rebuild
+from operations.restore.postgresql_rebuild import rebuild_cluster
 from playbooks.host.backup.restore_scratch import ArchiveEnd, FindArchiveEnd, ListBackups
 from playbooks.host.backup.restore_types import BaseBackup
 from playbooks.host.database.patroni_restore import InspectMember, MemberState, UnpackBackup
@@ -37,7 +37,7 @@ def archive_end(number: int) -> ArchiveEnd:
 class FakeService:
     """A restore service whose hosts respond from `answers`; `done` lists the changes in order."""
 
-    name, digest, note = "citizen-db", "0" * 64, print
+    name, digest, note, operator = "citizen-db", "0" * 64, print, None
 
     def __init__(self, folder) -> None:
         register = clouds.hosts()
@@ -81,7 +81,7 @@ class FakeService:
 def service(tmp_path, monkeypatch) -> FakeService:
     monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path))
     monkeypatch.setenv("LOGNAME", "wang.fang")
-    for module in ("rebuild", "postgresql_hosts"):
+    for module in ("postgresql_rebuild", "postgresql_hosts"):
         monkeypatch.setattr(f"operations.restore.{module}.list_stanzas", lambda service: service.stanzas)
     return FakeService(tmp_path)
 
