@@ -27,8 +27,9 @@ _HEADER = re.compile(
 )
 _NEXT_ENTRYS_SETTINGS = re.compile(r"^SET default_\w+ = .*;$", re.MULTILINE)
 _VARCHAR = r"'(?:[^']|'')*'::character varying"
-# The order in which a partition can join a parent that already has indexes.
-_LATE_KINDS = {"CHECK CONSTRAINT": 0, "CONSTRAINT": 0, "INDEX": 0, "TABLE ATTACH": 1}
+# The order in which a partition can join a parent that already has indexes. A NOT VALID check follows, because pg_dump
+# adds it only to the parent, from which it reaches the attached partitions.
+_LATE_KINDS = {"CONSTRAINT": 0, "INDEX": 0, "TABLE ATTACH": 1}
 
 
 def locate_file(file: IO[bytes]) -> str:
