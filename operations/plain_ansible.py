@@ -32,7 +32,6 @@ from operations.maintenance.rollout import raise_if_stopped
 from playbooks.controller.application_data import plan_data_changes
 from playbooks.controller.configure import build_secret_variables, require_bundle
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts, HostConfigRecord, HostConfigStatus
-from playbooks.controller.connections import connect_hosts
 from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.leftovers import clear_leftovers
 from playbooks.controller.login import HostAccessBackends, check_logins
@@ -111,7 +110,7 @@ def prepare_playbook_run(cloud: DeployedCloud, request: PlaybookRequest) -> Iter
             partial(_require_no_rotation, stored, credentials),
             data.require_allowed,
             partial(_require_no_running_plan, cloud),
-            partial(_require_no_fences, loaded, configured),
+            partial(_require_no_fences, cloud, configured),
         ):
             _refuse_or_warn(require, note, is_check=request.is_check)
         hosts = [host for host in request.hosts if host in loaded.registry.by_name]
@@ -212,10 +211,10 @@ def _require_no_running_plan(cloud: DeployedCloud) -> None:
                 )
 
 
-def _require_no_fences(loaded: LoadedInventory, configured: Sequence[str]) -> None:
+def _require_no_fences(cloud: DeployedCloud, configured: Sequence[str]) -> None:
     """The roles would start the services that a recovery has stopped. Every surviving database host has the fences."""
-    run_on_host, databases = partial(run_probe_command, connect_hosts(loaded)), list_databases(loaded.cloud)
-    hosts = (host for host in configured if loaded.registry.by_name[host].service in databases)
+    run_on_host, databases = partial(run_probe_command, cloud.hosts), list_databases(cloud.cloud)
+    hosts = (host for host in configured if cloud.registry.by_name[host].service in databases)
     calls = {host: partial(run_on_host, host, LIST_FENCES, "", FENCE_TIMEOUT_S) for host in hosts}
     answers = {host: text for host, text in call_parallel(calls, FENCE_TIMEOUT_S).items() if isinstance(text, str)}
     if sites := set(re.findall(rf"{FENCE_TABLE_PREFIX}(\w+)", " ".join(answers.values()))):

@@ -94,7 +94,7 @@ class BuiltCloud:
 
     def fence_site(self) -> None:
         self.configure_database()
-        self.answer_ssh("echo table inet govcloud_fence_west")
+        self.answer_ssh("""printf '%s\\n' '{"data": 31}' 'table inet govcloud_fence_west' '{"reply": null}'""")
 
     def begin_rotation(self) -> None:
         self.configure_database()

@@ -9,6 +9,7 @@ import json
 import re
 import secrets
 import shutil
+import signal
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -232,6 +233,8 @@ def _move(path: str, directory: str) -> str:
 @contextmanager
 def open_restore(name: str, channel: Channel) -> Iterator[FileRestore]:
     """Prepare this process for Swift's code, and yield the actions on an account."""
+    # Swift catches every exception of a request, and would go on after an interruption. There is nothing to clean up.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
     monkey_patch()
     cache_bucket_lookups()
     forbid_handoff_writes()

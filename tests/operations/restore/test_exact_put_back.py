@@ -60,8 +60,10 @@ HISTORY = {
         CREATE TABLE office.people (id serial PRIMARY KEY, mood office.mood); INSERT INTO office.people (mood) VALUES ('calm');
         CREATE TABLE pets (owner int REFERENCES office.people, kind text, UNIQUE (owner, kind)) PARTITION BY LIST (kind);
         CREATE TABLE cats PARTITION OF pets FOR VALUES IN ('cat'); INSERT INTO pets VALUES (1, 'cat');
+        CREATE TABLE fines (n int) PARTITION BY LIST (n); CREATE TABLE all_fines PARTITION OF fines DEFAULT;
+        INSERT INTO fines VALUES (-1); ALTER TABLE fines ADD CHECK (n > 0) NOT VALID;
         CREATE VIEW owners AS SELECT mood FROM office.people, cats; CREATE MATERIALIZED VIEW moods AS TABLE office.people""",
-        "INSERT INTO office.people SELECT FROM generate_series(1, 100); DROP TABLE cats CASCADE; DROP SCHEMA office CASCADE",
+        "INSERT INTO office.people SELECT FROM generate_series(1, 100); DROP TABLE cats, fines CASCADE; DROP SCHEMA office CASCADE",
     ),
     "gone": ("CREATE TABLE receipts (id serial)", "INSERT INTO receipts SELECT FROM generate_series(1, 100)"),
     "refused": (
@@ -153,7 +155,7 @@ def test_rows_come_back_past_rules_that_they_predate(damaged: DamagedCluster) ->
 
 def test_dropped_tables_come_back_with_what_went_with_them(damaged: DamagedCluster) -> None:
     """The view needs both tables, so it returns with the second. Only the WAL knows the last identifier."""
-    first, second = (damaged.cluster.put_back("dropped", table) for table in ("people", "cats"))
+    first, second, _ = (damaged.cluster.put_back("dropped", table) for table in ("people", "cats", "fines"))
 
     assert damaged.list_differences("dropped") == []
     assert ["VIEW public.owners" in report.differences for report in (first, second)] == [False, True]

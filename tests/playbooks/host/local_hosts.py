@@ -144,6 +144,8 @@ class LocalHost:
         command = self._build_command(argv, user)
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, env=ENVIRONMENT, umask=0o022)
         self._units[name + instance] = self._processes.enter_context(process)
+        # nsenter stops itself when it sees its child stopped, which can be after a test has let both continue.
+        self._processes.callback(process.send_signal, signal.SIGCONT)
         if completion := unit.get("ExecStartPost"):
             self.run_program(*completion.removeprefix("-").split(), user=user)
 
@@ -151,6 +153,7 @@ class LocalHost:
         """End a unit with SIGTERM, as systemd does, and start it again."""
         nsenter = self._units[name + instance]
         os.kill(int(Path(f"/proc/{nsenter.pid}/task/{nsenter.pid}/children").read_text()), signal.SIGTERM)
+        nsenter.send_signal(signal.SIGCONT)
         nsenter.wait(TIMEOUT_S)
         self.start_unit(name, instance)
 

@@ -44,6 +44,7 @@ def order(site: BackupSite) -> dict:
         "target_timeline": "current",
         "ended": 0,
         "timeline": 1,
+        "lsn": backup["lsn"]["stop"],
     }
 
 
