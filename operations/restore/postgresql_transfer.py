@@ -25,6 +25,16 @@ PHASES = {
     "checksums": Text("computing checksums", "正在计算校验和"),
     "loading": Text("loading rows and building indexes", "正在载入数据并建立索引"),
 }
+TRY_AGAIN = Text(
+    "fix the cause and try again; use --database to restore tables that depend on each other together",
+    "请排除原因后重试；相互依赖的表可用 --database 一并恢复",
+)
+FOREIGN_OBJECTS = Text(
+    "the owner's code never runs as the superuser, so another role's objects cannot be loaded with it; put back "
+    "single tables with --table, and protect later backups with ALTER ... OWNER TO the database's owner",
+    "属主的代码不会以超级用户身份运行，因此无法与其他角色的对象一同载入；请用 --table 逐表放回，"
+    "并用 ALTER ... OWNER TO 将这些对象交给数据库属主，以保护此后的备份",
+)
 
 
 def copy_to_primary(
@@ -90,17 +100,11 @@ def _report_outcome(where: str) -> Iterator[Event]:
 
 
 def _build_unchanged_error(where: str, why: str) -> OutsideFailed:
-    return OutsideFailed(
-        Text(
-            f"loading the dump failed, and this database is unchanged: {why}", f"载入转储失败，该数据库未被修改：{why}"
-        ),
-        code="dump-load-failed",
-        where=where,
-        fix=Text(
-            "fix the cause and try again; use --database to restore tables that depend on each other together",
-            "请排除原因后重试；相互依赖的表可用 --database 一并恢复",
-        ),
+    what = Text(
+        f"loading the dump failed, and this database is unchanged: {why}", f"载入转储失败，该数据库未被修改：{why}"
     )
+    is_foreign = "must be member of role" in why or "must be able to SET ROLE" in why
+    return OutsideFailed(what, code="dump-load-failed", where=where, fix=FOREIGN_OBJECTS if is_foreign else TRY_AGAIN)
 
 
 def _build_unknown_outcome_error(where: str, why: str) -> OutcomeUnknown:

@@ -15,7 +15,7 @@ import pytest
 from govcloud.errors import OutcomeUnknown, OutsideFailed
 from inventories.certificates import create_ca
 from operations.restore.plan import plan_changes, plan_rehearsal_load
-from operations.restore.postgresql_transfer import relay_script
+from operations.restore.postgresql_transfer import FOREIGN_OBJECTS, relay_script
 from playbooks.host.backup import restore_scratch
 from playbooks.host.backup.restore_locks import retry_locking
 from playbooks.host.backup.restore_tables import PARALLEL_SCAN, Server, list_checksum_queries
@@ -206,6 +206,15 @@ def test_rehearsal_load_finds_a_dump_that_cannot_be_loaded(server: Server, size:
     with pytest.raises(OutsideFailed, match="cards_id_check"):
         load(server, change, source="live")
     assert server.ask("SELECT datname FROM pg_database WHERE datname ~ 'restoring'") == ""
+
+
+def test_operators_objects_beside_the_owners_code_are_refused_with_a_remedy(server: Server) -> None:
+    live(server, "CREATE FUNCTION own() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION own OWNER TO permits")
+
+    with pytest.raises(OutsideFailed) as refused:
+        load(server, plan_rehearsal_load("live", server.tables("live")[1]), source="live")
+
+    assert refused.value.fix == FOREIGN_OBJECTS
 
 
 def test_larger_sample_has_its_share_of_rows_and_indexes_them(server: Server) -> None:
