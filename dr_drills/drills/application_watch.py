@@ -333,7 +333,7 @@ class RecoveryApplicationWatch(ApplicationWatch):
         return not self._list_attempts(client) or super()._may_be_slow(client)
 
     def _explain_exclusion(self, failure: str | None, attempts: Sequence[Attempt], /) -> Text | None:
-        # A recovery begins with the databases down, so it cannot tell whether the application worked before.
+        # A recovery begins with the databases down, so it cannot determine whether the application worked before.
         if failure is None and not any(one.acknowledged for one in attempts):
             return NEVER_ANSWERED
         return super()._explain_exclusion(failure, attempts)

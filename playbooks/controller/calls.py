@@ -1,7 +1,7 @@
 """The controller's end of a call to a host. `playbooks.host.calls` describes the protocol.
 
 A call ends in one of three ways: with its reply, with CallFailed if the host reports a failure, or with NoAnswer if
-the connection ended, hung or carried something unreadable. After NoAnswer, nobody knows what the call has done.
+the connection ended, hung or carried something unreadable. After NoAnswer, what the call has done is unknown.
 """
 
 from __future__ import annotations

@@ -96,7 +96,7 @@ class Channel:
         with Path(os.devnull).open("rb") as nothing:
             os.dup2(nothing.fileno(), 0)  # unread input would otherwise block the controller's next message
         self.send({"interim": interim})
-        if self._ended.is_set():  # the interruption was caught, and nobody is left to resume the call
+        if self._ended.is_set():  # the interruption was caught, and no controller is left to resume the call
             raise KeyboardInterrupt
         self._resumed.wait()
 

@@ -233,7 +233,7 @@ def _move(path: str, directory: str) -> str:
 @contextmanager
 def open_restore(name: str, channel: Channel) -> Iterator[FileRestore]:
     """Prepare this process for Swift's code, and yield the actions on an account."""
-    # Swift catches every exception of a request, and would go on after an interruption. There is nothing to clean up.
+    # Swift catches every exception of a request, so an interruption must end the process. No clean-up is needed.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     monkey_patch()
     cache_bucket_lookups()
