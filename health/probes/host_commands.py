@@ -28,7 +28,8 @@ def run_probe_command(hosts: HostConnections, host: str, argv: Sequence[str], st
         (timer := Timer(seconds, running.process.kill)).start()
         try:
             for chunk in running.read_output():
-                if len(output := output + chunk) > MAX_RESPONSE_BYTES:
+                output += chunk
+                if len(output) > MAX_RESPONSE_BYTES:
                     break
             else:
                 return output.decode(errors="replace")

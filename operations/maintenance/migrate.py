@@ -10,16 +10,13 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
 
 from govcloud.errors import GateRefused, GovcloudError, OutcomeUnknown, OutsideFailed, WrongUsage
 from govcloud.text import Text
 from inventories.clusters import sql_identifier
 from inventories.dependencies import require_dependency
-from operations.restore.postgresql_hosts import (
-    find_primary,
-)
-from operations.restore.postgresql_transfer import relay_script
+from operations.restore.postgresql_hosts import find_primary
+from operations.restore.postgresql_transfer import build_stamp, relay_script
 from operations.restore.service import RestoreService, build_choice_error
 from playbooks.controller.calls import CallFailed
 from playbooks.controller.deployed_cloud import DeployedCloud
@@ -32,9 +29,7 @@ from playbooks.host.backup.restore_migrate import (
     ReadDatabaseState,
 )
 from playbooks.host.backup.restore_tables import ChecksumTables
-from playbooks.host.backup.restore_types import (
-    PutBack,
-)
+from playbooks.host.backup.restore_types import PutBack
 from playbooks.host.calls import Call, Reply
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt
@@ -141,7 +136,7 @@ def copy_snapshot(old: MigrationDatabase, new: MigrationDatabase) -> MigrationRe
             overwrites=new.call(ReadDatabaseState) != "absent",
             room=FREE_SPACE_FACTOR * sum(table["bytes"] for table in snapshot.tables.values()),
             definition=snapshot.definition,
-            stamp=f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
+            stamp=build_stamp(),
             needs_superuser=snapshot.needs_superuser,
         )
         try:

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import partial
 from shlex import quote
 
@@ -26,7 +26,7 @@ from operations.restore.plan import (
 from operations.restore.postgresql_hosts import build_no_primary_error, find_primary, list_stanzas, require_primary
 from operations.restore.postgresql_plan import add_definitions, compare_surveys, plan_database, plan_table
 from operations.restore.postgresql_scratch import ScratchCopy, advance_scratch_copy, open_scratch_copy
-from operations.restore.postgresql_transfer import PHASES, copy_to_primary
+from operations.restore.postgresql_transfer import PHASES, build_stamp, copy_to_primary
 from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
@@ -36,12 +36,7 @@ from playbooks.host.backup.restore_issued import FindIssuedValues
 from playbooks.host.backup.restore_scratch import DefineDatabase
 from playbooks.host.backup.restore_survey import DatabaseSurvey, FindTable, ListDependencies, SurveyDatabases
 from playbooks.host.backup.restore_tables import ChecksumTables, FlushWal, ListDatabases, MarkTables
-from playbooks.host.backup.restore_types import (
-    BaseBackup,
-    PutBack,
-    TableStats,
-    WalHead,
-)
+from playbooks.host.backup.restore_types import BaseBackup, PutBack, TableStats, WalHead
 from playbooks.host.calls import Call, Reply
 
 Surveys = dict[str, DatabaseSurvey]
@@ -190,7 +185,7 @@ def _put_back(
     for change, entry in changes:
         service.note(Text(f"{primary}: loading into {change.database}", f"{primary}：正在载入 {change.database}"))
         issued = change.issued + _read_issued_values(service, scratch, head, change.lost_sequences)
-        request = replace(change, issued=issued, stamp=f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}")
+        request = replace(change, issued=issued, stamp=build_stamp())
         if not entry.table:
             definition = service.hosts.call(scratch.host, DefineDatabase(scratch.socket, change.database))
             request = replace(request, definition=definition, keeps_leases=True)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
-from datetime import UTC, datetime
 from functools import partial
 from hashlib import sha256
 from typing import get_args
@@ -17,6 +16,7 @@ from operations.restore.dump_obstacles import build_obstacles_error, describe_ob
 from operations.restore.postgresql_hosts import (
     require_primary,
 )
+from operations.restore.postgresql_transfer import build_stamp, build_unchanged_error
 from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoreReport
 from operations.restore.request import ComparedDatabase
@@ -26,6 +26,7 @@ from playbooks.host.backup.restore_import import UNCHANGED, DumpTrial, ImportDum
 from topology.model.extensions import Extension
 
 PHASES = {"staging": Text("size of the staging database:", "暂存数据库的大小：")}
+REPEAT = Text("fix the cause and repeat", "请排除原因后重试")
 DUMP_FINDINGS = {
     "rows": Text("rows in the dump", "转储文件中的行数"),
     "owner": Text("owners replaced by the application's role", "属主已替换为应用的角色"),
@@ -174,7 +175,7 @@ def compare_dump(
     call = ImportDump(
         database,
         find_size_limit(service, database),
-        f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}",
+        build_stamp(),
         get_args(Extension),
         options.declared_zone,
         list(options.source_roles),
@@ -194,7 +195,7 @@ def compare_dump(
     except OtherRevision:
         raise
     except OutsideFailed as error:
-        raise _build_unchanged_error(database, error) from error
+        raise build_unchanged_error(database, error.what, REPEAT) from error
     if trial.obstacles:
         raise _build_refusal(database, trial)
     action = "replace-database" if trial.overwrites else "create-database"
@@ -205,7 +206,7 @@ def compare_dump(
 def _swap(loader: RunningCall[ImportDump], entry: PlannedChange, report: RestoreReport) -> None:
     if loader.process.poll() is not None:
         ended = Text("the connection ended before the confirmation", "连接在确认之前已中断")
-        raise _build_unchanged_error(entry.database, OutsideFailed(ended, code="ssh-connection-closed"))
+        raise build_unchanged_error(entry.database, ended, REPEAT)
     entry.state = "unknown"
     report.save()
     try:
@@ -213,7 +214,7 @@ def _swap(loader: RunningCall[ImportDump], entry: PlannedChange, report: Restore
     except (OutsideFailed, KeyboardInterrupt) as error:
         if isinstance(error, CallFailed) and error.cause == UNCHANGED:
             entry.state = "not-done"
-            raise _build_unchanged_error(entry.database, error) from error
+            raise build_unchanged_error(entry.database, error.what, REPEAT) from error
         why, kept = str(error) or "interrupted", f"govcloud_kept_{loader.call.stamp}_*"
         raise OutcomeUnknown(
             Text(
@@ -225,15 +226,6 @@ def _swap(loader: RunningCall[ImportDump], entry: PlannedChange, report: Restore
             fix=Text(f"it was loaded if the primary has a database {kept}", f"若主库上存在数据库 {kept}，则已载入"),
         ) from error
     entry.state = "done"
-
-
-def _build_unchanged_error(database: str, error: OutsideFailed) -> OutsideFailed:
-    what = Text(
-        f"loading the dump failed, and this database is unchanged: {error.what.en}",
-        f"载入转储失败，该数据库未被修改：{error.what.zh}",
-    )
-    fix = Text("fix the cause and repeat", "请排除原因后重试")
-    return OutsideFailed(what, code="dump-load-failed", where=database, fix=fix)
 
 
 def _build_refusal(database: str, trial: DumpTrial) -> InputInvalid:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from threading import Event
 
 from govcloud.errors import OutcomeUnknown, OutsideFailed
@@ -35,6 +36,11 @@ FOREIGN_OBJECTS = Text(
     "属主的代码不会以超级用户身份运行，因此无法与其他角色的对象一同载入；请用 --table 逐表放回，"
     "并用 ALTER ... OWNER TO 将这些对象交给数据库属主，以保护此后的备份",
 )
+
+
+def build_stamp() -> str:
+    """Return the present time as it appears in the names under which replaced data is kept."""
+    return f"{datetime.now(UTC):%Y%m%d_%H%M%Sz}"
 
 
 def copy_to_primary(
@@ -96,15 +102,16 @@ def _report_outcome(where: str) -> Iterator[Event]:
         is_rolled_back = isinstance(error, CallFailed) and error.cause == FAILED and "connection to server" not in why
         if may_commit.is_set() and not is_rolled_back:
             raise _build_unknown_outcome_error(where, why) from error
-        raise _build_unchanged_error(where, why) from error
+        is_foreign = "must be member of role" in why or "must be able to SET ROLE" in why
+        raise build_unchanged_error(where, Text(why, why), FOREIGN_OBJECTS if is_foreign else TRY_AGAIN) from error
 
 
-def _build_unchanged_error(where: str, why: str) -> OutsideFailed:
+def build_unchanged_error(where: str, why: Text, fix: Text) -> OutsideFailed:
     what = Text(
-        f"loading the dump failed, and this database is unchanged: {why}", f"载入转储失败，该数据库未被修改：{why}"
+        f"loading the dump failed, and this database is unchanged: {why.en}",
+        f"载入转储失败，该数据库未被修改：{why.zh}",
     )
-    is_foreign = "must be member of role" in why or "must be able to SET ROLE" in why
-    return OutsideFailed(what, code="dump-load-failed", where=where, fix=FOREIGN_OBJECTS if is_foreign else TRY_AGAIN)
+    return OutsideFailed(what, code="dump-load-failed", where=where, fix=fix)
 
 
 def _build_unknown_outcome_error(where: str, why: str) -> OutcomeUnknown:
