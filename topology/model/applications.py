@@ -22,6 +22,7 @@ from topology.model.values import (
     TimeZone,
     Titles,
 )
+from topology.model.whole_servers import Protect, ServerId
 
 MAX_NEEDS = 32
 HTTP_METHODS = ("get", "post", "put", "patch", "delete")
@@ -212,7 +213,7 @@ class Application(Strict):
     `count` (servers per active site) and `dr_count` (servers per DR site) override the template's values if set.
     With a `program` the application is managed: govcloud installs and runs it. Without one it is self-managed.
     An application that runs elsewhere has no template. Its `clients` are the zones and external systems that it
-    connects from.
+    connects from. `servers` are the IDs of existing servers at `site`, in boot order.
     """
 
     template: Name | None = None
@@ -232,6 +233,9 @@ class Application(Strict):
     program: Program | None = None
     probe: Probe | None = None
     drills: DrillConsent | None = None
+    servers: Annotated[tuple[ServerId, ...], Field(max_length=100)] = ()
+    site: Name | None = None
+    protect: Protect | None = None
 
     @property
     def needed_applications(self) -> tuple[str, ...]:

@@ -23,6 +23,7 @@ from topology.model.values import (
     Title,
     Titles,
 )
+from topology.model.whole_servers import Ceph, Movers
 
 RoleName = Literal["manager", "member", "reader"]
 PreflightCheckId = Literal["P01", "P02", "P03", "P04", "P05", "P06", "P07", "P08", "P09", "P10", "P11", "P12", "P13"]
@@ -116,6 +117,8 @@ class Site(Strict):
     power_off: PowerOff | None = None
     time_servers: Annotated[tuple[TimeServer, ...], Field(max_length=8)] = ()
     limits: Limits = Limits()
+    movers: Movers | None = None
+    ceph: Ceph | None = None
     waived_checks: Mapping[PreflightCheckId, Title] = {}
 
 

@@ -24,6 +24,7 @@ from topology.model.values import (
     Titles,
     Webhook,
 )
+from topology.model.whole_servers import ProjectId
 
 if TYPE_CHECKING:
     ServiceKind = str
@@ -107,11 +108,15 @@ class Quota(Strict):
 
 
 class Department(Strict):
-    """A tenant, with one OpenStack project at each of its `sites` (all sites if empty)."""
+    """A tenant, with one OpenStack project at each of its `sites` (all sites if empty).
+
+    `existing` maps sites to the projects that it already has there. No stack is built at those sites.
+    """
 
     title: Titles = Titles()
     renamed_from: Name | None = None
     owner: Name | None = None
     quota: Quota
     sites: tuple[Name, ...] = ()
+    existing: Mapping[Name, ProjectId] = {}
     applications: Mapping[Name, Application] = {}

@@ -1,0 +1,74 @@
+"""Derives how each application with `protect` is copied: from where, how often, and how fast."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from topology.model import Application, Cloud
+from topology.model.whole_servers import Protect
+
+MIN_INTERVAL_S = 20
+DEFAULT_TEST_INTERVAL_S = 30 * 86400
+BYTES_PER_MEGABIT = 125_000
+
+
+@dataclass(frozen=True)
+class ProtectedApplication:
+    """An application whose servers are copied whole. `name` is DEPARTMENT-APPLICATION.
+
+    `sources` are the sites of its servers. Its own tier gives `rpo_s` and `test_interval_s`.
+    """
+
+    name: str
+    department: str
+    key: str
+    spec: Application
+    protect: Protect
+    sources: tuple[str, ...]
+    rpo_s: int
+    test_interval_s: int
+
+    @property
+    def interval_s(self) -> int:
+        """The time between two recovery points. A point is usable only after its copy, so a third of the RPO is spare."""
+        return self.protect.every or max(MIN_INTERVAL_S, self.rpo_s // 3)
+
+
+def find_existing_site(cloud: Cloud, department: str, application: Application) -> str | None:
+    """Return the site of an application's existing servers, or None if it has none or the site is ambiguous."""
+    sites = [application.site] if application.site else list(cloud.departments[department].existing)
+    return sites[0] if application.servers and len(sites) == 1 else None
+
+
+def list_protected_applications(cloud: Cloud) -> list[ProtectedApplication]:
+    """Return the applications with `protect` of a valid topology, in the order of the file."""
+    return [
+        _describe_application(cloud, department, key, application, application.protect)
+        for department, owner in cloud.departments.items()
+        for key, application in owner.applications.items()
+        if application.protect
+    ]
+
+
+def _describe_application(
+    cloud: Cloud, department: str, key: str, application: Application, protect: Protect
+) -> ProtectedApplication:
+    if existing := find_existing_site(cloud, department, application):
+        sources: tuple[str, ...] = (existing,)
+    else:
+        sites = cloud.sites_of(department)
+        sources = tuple(site for site in sites if site != protect.to and cloud.servers_of(application, site))
+    tier = cloud.tiers[application.tier]
+    test_interval_s = tier.rehearse_every or DEFAULT_TEST_INTERVAL_S
+    name = f"{department}-{key}"
+    return ProtectedApplication(name, department, key, application, protect, sources, tier.rpo, test_interval_s)
+
+
+def compute_link_budget(cloud: Cloud, source: str, target: str) -> int:
+    """Return the bytes per second that all copies between two sites may use together.
+
+    The other half of the slowest link stays free for the databases, whose commits may be waiting for it.
+    """
+    direct = [link for link in cloud.links if {*link.between} == {source, target}]
+    links = direct or [link for link in cloud.links if {source, target} & {*link.between}]
+    return min((link.bandwidth_mbps for link in links), default=100) * BYTES_PER_MEGABIT // 2
