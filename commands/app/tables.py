@@ -122,6 +122,8 @@ def _describe(cloud: Cloud, protection: Protection) -> dict[str, Any]:
 
 
 def _label_mode(application: DeclaredApplication) -> Text:
+    if application.spec.servers:
+        return Text("existing servers", "已有服务器")
     if application.spec.clients:
         return Text("runs elsewhere", "在别处运行")
     if not application.is_managed:

@@ -27,7 +27,8 @@ WRITABLE_PATH = "/writable/"
 
 def describe_applications(registry: HostRegistry, dns_service: str) -> list[dict[str, Any]]:
     """Describe each application with a DNS name or a probe, in the format of `DeployedApplication.from_variable`."""
-    served = _list_served_applications(registry, dns_service)
+    # The probe of existing servers runs only against their test boots.
+    served = (one for one in _list_served_applications(registry, dns_service) if not one.spec.servers)
     return [_describe_application(registry, dns_service, one) for one in served if one.is_routed or one.spec.probe]
 
 

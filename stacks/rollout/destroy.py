@@ -13,7 +13,7 @@ from stacks.rollout.backends import create_backends
 from stacks.rollout.deploy import BackendsFactory, build_run_report, expected_totals, raise_if_interrupted
 from stacks.rollout.locking import lock_workspace
 from stacks.rollout.options import RunOptions
-from stacks.rollout.plan import PlannedLoss, PlanReport, StackPlan, StackStatus
+from stacks.rollout.plan import PlannedLoss, PlanReport, StackPlan, StackStatus, refuse_losing_existing
 from stacks.rollout.preview import DeployBackends, job_stage, plan_deletions
 from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.records import BuildRecord
@@ -70,6 +70,7 @@ def plan_destruction(workspace: Workspace, options: RunOptions, backends: Deploy
         *(_plan_skipped_stack(workspace.shard(stack), error) for stack, error in skipped.items()),
     )
     losses = tuple(PlannedLoss(s.stack, c, holds_data=is_stateful(c.type)) for s in stacks for c in s.changes)
+    refuse_losing_existing(workspace.cloud, losses)
     return PlanReport(workspace.cloud.name, workspace.digest, workspace.sites, stacks, losses)
 
 

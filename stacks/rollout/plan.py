@@ -16,6 +16,7 @@ from stacks.rollout.effects import AffectedServers, ServerEffect
 from stacks.rollout.records import BuildRecord, BuildResult
 from stacks.shards import Shard
 from topology.derived.renames import advise_renamed_from
+from topology.model import Cloud
 
 MUTATING_OPS = (Op.CREATE, Op.IMPORT, Op.ADOPT, Op.UPDATE, Op.REPLACE, Op.DELETE)
 PROJECT_TYPE = "openstack:identity/project:Project"
@@ -229,6 +230,30 @@ def find_losses(
             yield PlannedLoss(stack.stack, change, f"--delete {stack.stack}", holds_data=True)
         else:
             yield PlannedLoss(stack.stack, change, f"--{change.op} '{change.urn}'", holds_data=True)
+
+
+def refuse_losing_existing(cloud: Cloud, losses: Iterable[PlannedLoss]) -> None:
+    """Raise GateRefused if a plan destroys a project or server that the topology lists as existing.
+
+    That happens if the ID is one of a deployed stack. No option allows it: the topology says to leave it alone.
+    """
+    departments = cloud.departments.values()
+    existing = {project for one in departments for project in one.existing.values()}
+    existing |= {server for one in departments for spec in one.applications.values() for server in spec.servers}
+    if loss := next((loss for loss in losses if loss.change.id in existing), None):
+        raise GateRefused(
+            Text(
+                f"the topology lists {loss.change.id} as existing, but this stack built it and would destroy it;"
+                " nothing was changed",
+                f"拓扑将 {loss.change.id} 列为已有资源，但它由该堆栈创建且将被销毁；未做任何修改",
+            ),
+            code="existing-resource-in-stack",
+            where=loss.stack,
+            fix=Text(
+                "remove the ID from `existing` or `servers`; an application with a template can have `protect` too",
+                "请从 `existing` 或 `servers` 中删除该 ID；设有模板的应用同样可以使用 `protect`",
+            ),
+        )
 
 
 def plan_refusals(report: PlanReport) -> Iterator[GateRefused]:

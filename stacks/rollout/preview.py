@@ -26,7 +26,15 @@ from stacks.rollout.effects import (
 )
 from stacks.rollout.engines import Engine, EngineOptions
 from stacks.rollout.options import RunOptions
-from stacks.rollout.plan import PlanReport, StackPlan, StackStatus, dependency_hash, find_losses, stack_status
+from stacks.rollout.plan import (
+    PlanReport,
+    StackPlan,
+    StackStatus,
+    dependency_hash,
+    find_losses,
+    refuse_losing_existing,
+    stack_status,
+)
 from stacks.rollout.ports import find_port_changes, is_ingress_rule_change
 from stacks.rollout.records import BuildRecord
 from stacks.rollout.run import JobResult, JobStage, StackJob, run_jobs
@@ -88,6 +96,7 @@ def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackend
     previewed |= {s.stack: replace(s, error=errors[s.stack]) for s in to_preview if s.stack in errors}
     final = tuple(previewed.get(stack.stack, stack) for stack in stacks)
     losses = [loss for stack in final for loss in find_losses(stack, is_stateful, options.replace, options.delete)]
+    refuse_losing_existing(workspace.cloud, losses)
 
     def read_resources(stack: str) -> Sequence[Mapping[str, Any]]:
         return backends.engines(records.get(stack)).resources(stack)

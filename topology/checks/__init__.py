@@ -22,6 +22,7 @@ from topology.checks.renames import RENAME_CHECKS
 from topology.checks.servers import SERVER_CHECKS
 from topology.checks.services import SERVICE_CHECKS
 from topology.checks.sites import SITE_CHECKS
+from topology.checks.whole_servers import WHOLE_SERVER_CHECKS
 from topology.checks.zones import ZONE_CHECKS
 from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
@@ -41,6 +42,7 @@ CHECKS = (
     *SERVICE_CHECKS,
     *APPLICATION_CHECKS,
     CLIENTS_CHECK,
+    *WHOLE_SERVER_CHECKS,
     *NEED_CHECKS,
     *DATA_FLOW_CHECKS,
     *PROGRAM_CHECKS,

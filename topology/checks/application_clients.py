@@ -13,15 +13,16 @@ from topology.model import Cloud
 
 def _find_invalid_clients(cloud: Cloud) -> Iterator[Problem]:
     for application in list_applications(cloud):
-        if bool(application.spec.template) == bool(application.spec.clients):
+        if bool(application.spec.template) == bool(application.spec.clients or application.spec.servers):
             message = Text(
-                "an application needs exactly one of `template` and `clients`",
-                "应用须有且只有 `template` 与 `clients` 之一",
+                "an application needs either a `template`, or else `servers` or `clients`",
+                "应用须有 `template`，或者改用 `servers` 或 `clients`，两类不能并用",
             )
             fix = Text(
-                "write `template: NAME` for servers in this cloud, "
+                "write `template: NAME` for servers that govcloud builds, `servers: [ID]` for existing ones, "
                 "or `clients: [ZONE_OR_EXTERNAL_SYSTEM]` if it runs elsewhere",
-                "服务器在本云中则写 `template: 名称`，在别处运行则写 `clients: [网络区或外部系统]`",
+                "由 govcloud 创建服务器则写 `template: 名称`，服务器已存在则写 `servers: [ID]`，"
+                "在别处运行则写 `clients: [网络区或外部系统]`",
             )
             yield Problem(application.path, message, fix)
         elif application.spec.clients:
@@ -46,7 +47,7 @@ def _find_unknown_clients(cloud: Cloud, application: DeclaredApplication) -> Ite
 def _find_unusable_keys(application: DeclaredApplication) -> Iterator[Problem]:
     paths: list[Path] = [(key,) for key in ("count", "dr_count", "port", "program") if getattr(application.spec, key)]
     paths += (("needs", need.key) for need in application.list_needs("folder", "cache", "application"))
-    for path in paths:
+    for path in () if application.spec.servers else paths:  # T450 checks the keys of existing servers
         message = Text("an application that runs elsewhere cannot have this", "在别处运行的应用不能设置此项")
         fix = Text("remove it, or replace `clients` with `template`", "请删除此项，或将 `clients` 改为 `template`")
         yield Problem((*application.path, *path), message, fix)
@@ -62,9 +63,9 @@ CLIENTS_CHECK = TopologyCheck(
     ValidationRule(
         "T230",
         Text(
-            "An application has a `template`, or else `clients`: the tenant zones and external systems "
-            "that use its databases and buckets.",
-            "应用须有 `template`，否则须有 `clients`，即使用其数据库和存储桶的租户网络区与外部系统。",
+            "An application has a `template`, or else existing `servers` or `clients`: the tenant zones and external "
+            "systems that use its databases and buckets.",
+            "应用须有 `template`，否则须有 `servers` 或 `clients`（使用其数据库和存储桶的租户网络区与外部系统）。",
         ),
     ),
     _find_invalid_clients,

@@ -38,9 +38,15 @@ def _find_unknown_applications(cloud: Cloud) -> Iterator[Problem]:
 
 def _find_unrouted_dependencies(cloud: Cloud) -> Iterator[Problem]:
     needed = list(_list_needed_applications(cloud))
-    unrouted = {one.name for one in list_applications(cloud) if not one.is_routed} if needed else set()
-    for _, path, name in needed:
-        if name in unrouted:
+    unrouted = {one.name: one.spec for one in list_applications(cloud) if not one.is_routed} if needed else {}
+    for application, path, name in needed:
+        if name in unrouted and unrouted[name].servers:
+            # A self-managed application finds existing servers by itself. Its entry only sets the start order.
+            if application.is_managed:
+                message = Text(f"{name} has existing servers, so it has no URL", f"{name} 使用已有服务器，因此没有 URL")
+                fix = Text("put its address in the program's files instead", "请改为在程序文件中填写其地址")
+                yield Problem(path, message, fix)
+        elif name in unrouted:
             message = Text(f"{name} has no port, so it has no URL", f"{name} 没有端口，因此没有 URL")
             yield Problem(path, message, Text(f"add `port` to {name}", f"请为 {name} 添加 `port`"))
 
@@ -69,7 +75,8 @@ def _find_missing_dns_services(cloud: Cloud) -> Iterator[Problem]:
         return
     for application in list_described_applications(cloud):
         spec = application.spec
-        if spec.dns or not (spec.port or spec.probe or application.list_needs("database")):
+        is_checked = (spec.port or spec.probe) and not spec.servers
+        if spec.dns or not (is_checked or application.list_needs("database")):
             continue
         if candidates:
             names = ", ".join(candidates[:12])
@@ -184,7 +191,10 @@ APPLICATION_CHECKS = (
     TopologyCheck(
         ValidationRule(
             "T225",
-            Text("An application that another application depends on has a `port`.", "被依赖的应用须有 `port`。"),
+            Text(
+                "A needed application has a `port`, or existing `servers` if only self-managed ones need it.",
+                "被依赖的应用须有 `port`；依赖方为自管应用时，也可以是使用已有 `servers` 的应用。",
+            ),
         ),
         _find_unrouted_dependencies,
     ),

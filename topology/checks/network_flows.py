@@ -55,7 +55,7 @@ def _find_impossible_flows(cloud: Cloud) -> Iterator[Problem]:
             message = Text("neither end of the flow is in this cloud", "该访问关系的两端都不在本云中")
             yield Problem(flow.path, message, Text("remove the flow", "请删除该访问关系"))
         elif name := next((end.name for end in (source, target) if end.runs_elsewhere), None):
-            message = Text(f"{name} has no servers in this cloud", f"{name} 在本云中没有服务器")
+            message = Text(f"{name} has no servers that govcloud builds", f"{name} 没有由 govcloud 创建的服务器")
             fix = Text("name the external system on which it runs", "请改为填写其所在的外部系统")
             yield Problem(flow.path, message, fix)
         elif not target.networks and not target.applications:

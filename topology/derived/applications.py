@@ -137,8 +137,11 @@ class DeclaredApplication:
 
     @property
     def is_routed(self) -> bool:
-        """Whether the application declares a `port`, and so gets a DNS name and fixed IP addresses."""
-        return self.spec.port is not None
+        """Whether the application gets a DNS name and fixed IP addresses, because it declares a `port`.
+
+        Existing servers get neither: their addresses are not govcloud's, and only a test boot uses their `port`.
+        """
+        return self.spec.port is not None and not self.spec.servers
 
     @property
     def certificate_secret_name(self) -> str:

@@ -28,7 +28,7 @@ class FlowEnd:
 
     @property
     def runs_elsewhere(self) -> bool:
-        return any(one.spec.clients for one in self.applications)
+        return any(one.spec.clients or one.spec.servers for one in self.applications)
 
     @property
     def rule_sources(self) -> tuple[str, ...]:
@@ -76,7 +76,7 @@ def find_flow_ends(cloud: Cloud, text: str) -> list[FlowEnd]:
         owned = tuple(
             DeclaredApplication(department, key, spec, cloud.current_names)
             for key, spec in declared
-            if not spec.clients
+            if not (spec.clients or spec.servers)
         )
         ends.append(FlowEnd("department", department, owned))
     if system := cloud.external_systems.get(text):

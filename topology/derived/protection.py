@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Container, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
@@ -45,6 +45,9 @@ class ProtectionCause(StrEnum):
     SINGLE_SITE = "single-site"
     NO_HISTORY = "no-history"
     DEPENDENCY = "dependency"
+    NOT_COPIED = "not-copied"
+    COPIED = "copied"
+    """The servers are copied whole. Only a recent test boot, which the topology cannot show, makes them protected."""
 
 
 _RANKS = {state: rank for rank, state in enumerate(ProtectionState)}
@@ -57,9 +60,10 @@ _LABELS = {
 _DECLARE_DATA = Text(
     "keep the application's data in a replicated service (needs: {db: {database: SERVICE}}, with data: needs); "
     "or write data: none "
-    "if it keeps no data, or data: own-replication if the department replicates the data itself",
+    "if it keeps no data, or data: own-replication if the department replicates the data itself; "
+    "or copy its servers with protect: {to: SITE}",
     "请将数据存入有副本的服务（needs: {db: {database: 服务名}}，并写 data: needs）；不保存数据则写 data: none，"
-    "由部门自行复制则写 data: own-replication",
+    "由部门自行复制则写 data: own-replication；或用 protect: {to: 中心} 整机复制其服务器",
 )
 _ADD_TRANSACTION = Text(
     "add probe: {write: [...], read: [...]} (docs/how-to/applications.md#probes)",
@@ -106,9 +110,12 @@ def assess_protection(cloud: Cloud, application: DeclaredApplication) -> Protect
     return _ProtectionResolver(cloud).resolve(application)
 
 
-def list_protection(cloud: Cloud) -> tuple[Protection, ...]:
-    """Return the disaster recovery protection state of every application, in file order."""
-    resolver = _ProtectionResolver(cloud)
+def list_protection(cloud: Cloud, tested: Container[str] = ()) -> tuple[Protection, ...]:
+    """Return the disaster recovery protection state of every application, in file order.
+
+    `tested` names the applications whose servers all have a recovery point within the RPO and a recent test boot.
+    """
+    resolver = _ProtectionResolver(cloud, tested)
     return tuple(resolver.resolve(application) for application in list_applications(cloud))
 
 
@@ -133,9 +140,17 @@ def list_data_needs(application: DeclaredApplication) -> tuple[ResolvedNeed, ...
     return application.list_needs("database", "bucket", "folder")
 
 
-def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
-    """Return an application's disaster recovery protection, ignoring the applications that it depends on."""
-    spec, data_needs = application.spec, list_data_needs(application)
+def _find_uncopied_disks(cloud: Cloud, application: DeclaredApplication) -> Protection | None:
+    """Return why the disks of an application without `protect` leave it unprotected, if they do."""
+    spec = application.spec
+    # Even without data, govcloud cannot rebuild existing servers elsewhere.
+    if spec.servers and spec.data != "own-replication":
+        reason = Text("nothing copies its existing servers to another site", "其已有服务器在其他中心没有副本")
+        fix = Text(
+            "add protect: {to: SITE} (docs/how-to/servers.md)",
+            "请添加 protect: {to: 中心}（见 docs/how-to/servers.md）",
+        )
+        return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.NOT_COPIED, reason, fix)
     template = cloud.templates.get(spec.template or "")
     if spec.data is None and template and template.volume_gb:
         reason = Text(
@@ -143,13 +158,21 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Pro
             f"其 {template.volume_gb} GB 数据卷在其他中心没有副本",
         )
         return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.VOLUME, reason, _DECLARE_DATA)
-    if spec.data in {None, "needs"} and not data_needs:
+    if spec.data in {None, "needs"} and not list_data_needs(application):
         reason = Text(
             "the application does not declare where it keeps its data, so the data is not replicated",
             "未声明数据保存在何处，因此没有副本",
         )
         return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.UNDECLARED, reason, _DECLARE_DATA)
-    for service in (need.service for need in data_needs if need.service):
+    return None
+
+
+def assess_own_protection(cloud: Cloud, application: DeclaredApplication, *, is_tested: bool = False) -> Protection:
+    """Return an application's disaster recovery protection, ignoring the applications that it depends on."""
+    spec = application.spec
+    if not spec.protect and (uncopied := _find_uncopied_disks(cloud, application)):
+        return uncopied
+    for service in (need.service for need in list_data_needs(application) if need.service):
         if service not in cloud.services or sum(map(bool, cloud.services[service].placement.values())) < 2:
             reason = Text(f"its data is in {service}, which has no second site", f"其数据所在的 {service} 只有一个中心")
             fix = Text(
@@ -157,7 +180,7 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Pro
                 f"请在 services.{service}.placement 中添加第二个中心",
             )
             return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.SINGLE_SITE, reason, fix)
-    if spec.data == "own-replication":
+    if spec.data == "own-replication" and not spec.protect:
         reason = Text(
             "the department claims to replicate its data by its own means; govcloud cannot check this",
             "部门声明自行复制其数据，govcloud 无法核实",
@@ -165,7 +188,28 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Pro
         return Protection(application, ProtectionState.CLAIMED, ProtectionCause.OWN_REPLICATION, reason)
     if bare := list_needs_without_history(cloud, application):
         return _describe_missing_history(application, bare)
+    # Declared servers that keep no data on their disks are protected without their copies.
+    if spec.protect and (spec.servers or spec.data not in {"none", "needs"}):
+        return _assess_copies(application, spec.protect.to, is_tested=is_tested)
     return _assess_probe(application)
+
+
+def _assess_copies(application: DeclaredApplication, target: str, *, is_tested: bool) -> Protection:
+    if is_tested:
+        reason = Text(
+            f"its servers are copied to {target}, and a recent test boot passed",
+            f"其服务器整机复制到 {target}，且近期的启动测试已通过",
+        )
+        return Protection(application, ProtectionState.PROTECTED, ProtectionCause.COPIED, reason)
+    reason = Text(
+        f"its servers are copied to {target}, but only current recovery points and a recent test boot prove that",
+        f"其服务器整机复制到 {target}，但须有最新的恢复点和近期的启动测试才能证实",
+    )
+    fix = Text(
+        "run `govcloud protect test`, then `govcloud status`",
+        "请执行 `govcloud protect test`，再执行 `govcloud status`",
+    )
+    return Protection(application, ProtectionState.UNVERIFIED, ProtectionCause.COPIED, reason, fix)
 
 
 def _describe_missing_history(application: DeclaredApplication, needs: list[ResolvedNeed]) -> Protection:
@@ -211,8 +255,8 @@ def _assess_probe(application: DeclaredApplication) -> Protection:
 class _ProtectionResolver:
     """Computes each application's disaster recovery protection, including its direct and indirect dependencies."""
 
-    def __init__(self, cloud: Cloud) -> None:
-        self._cloud = cloud
+    def __init__(self, cloud: Cloud, tested: Container[str] = ()) -> None:
+        self._cloud, self._tested = cloud, tested
         self._own: dict[str, Protection] = {}
 
     def resolve(self, application: DeclaredApplication) -> Protection:
@@ -227,7 +271,8 @@ class _ProtectionResolver:
 
     def _assess_own(self, application: DeclaredApplication) -> Protection:
         if application.name not in self._own:
-            self._own[application.name] = assess_own_protection(self._cloud, application)
+            is_tested = application.name in self._tested
+            self._own[application.name] = assess_own_protection(self._cloud, application, is_tested=is_tested)
         return self._own[application.name]
 
     def _list_needed(self, application: DeclaredApplication) -> Iterator[DeclaredApplication]:

@@ -8,6 +8,8 @@ from topology.model import Application, Cloud
 from topology.model.whole_servers import Protect
 
 MIN_INTERVAL_S = 20
+MIN_RPO_S = 60
+"""The shortest RPO that snapshots can keep: each point takes snapshots at two sites and a copy between them."""
 DEFAULT_TEST_INTERVAL_S = 30 * 86400
 BYTES_PER_MEGABIT = 125_000
 
@@ -29,8 +31,12 @@ class ProtectedApplication:
     test_interval_s: int
 
     @property
+    def path(self) -> tuple[str, ...]:
+        return ("departments", self.department, "applications", self.key)
+
+    @property
     def interval_s(self) -> int:
-        """The time between two recovery points. A point is usable only after its copy, so a third of the RPO is spare."""
+        """The time between two recovery points. The rest of the RPO is left for copying them."""
         return self.protect.every or max(MIN_INTERVAL_S, self.rpo_s // 3)
 
 
@@ -40,24 +46,27 @@ def find_existing_site(cloud: Cloud, department: str, application: Application) 
     return sites[0] if application.servers and len(sites) == 1 else None
 
 
+def count_servers_by_site(cloud: Cloud, department: str, application: Application) -> dict[str, int]:
+    """Return the number of an application's existing or declared servers at each site that has any."""
+    if existing := find_existing_site(cloud, department, application):
+        return {existing: len(application.servers)}
+    return {site: count for site in cloud.sites_of(department) if (count := cloud.count_instances(application, site))}
+
+
 def list_protected_applications(cloud: Cloud) -> list[ProtectedApplication]:
     """Return the applications with `protect` of a valid topology, in the order of the file."""
     return [
-        _describe_application(cloud, department, key, application, application.protect)
+        describe_protected_application(cloud, department, key, application, application.protect)
         for department, owner in cloud.departments.items()
         for key, application in owner.applications.items()
         if application.protect
     ]
 
 
-def _describe_application(
+def describe_protected_application(
     cloud: Cloud, department: str, key: str, application: Application, protect: Protect
 ) -> ProtectedApplication:
-    if existing := find_existing_site(cloud, department, application):
-        sources: tuple[str, ...] = (existing,)
-    else:
-        sites = cloud.sites_of(department)
-        sources = tuple(site for site in sites if site != protect.to and cloud.servers_of(application, site))
+    sources = tuple(site for site in count_servers_by_site(cloud, department, application) if site != protect.to)
     tier = cloud.tiers[application.tier]
     test_interval_s = tier.rehearse_every or DEFAULT_TEST_INTERVAL_S
     name = f"{department}-{key}"

@@ -58,9 +58,23 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "template": Text("The server template, one of `templates`.", "所用模板，取自 `templates`。"),
         "clients": Text(
-            "Instead of `template`, for an application that runs elsewhere: the tenant zones and `external_systems` "
+            "For an application that has no `template`: the tenant zones and `external_systems` "
             "from which it connects to its databases and buckets.",
-            "在别处运行的应用以此代替 `template`：它从哪些租户网络区和 `external_systems` 连接其数据库和存储桶。",
+            "用于没有 `template` 的应用：它从哪些租户网络区和 `external_systems` 连接其数据库和存储桶。",
+        ),
+        "servers": Text(
+            "Instead of `template`: the IDs of servers in the department's `existing` project, in boot order. "
+            "They get no DNS name; `port` and `probe` check their test boots.",
+            "以此代替 `template`：部门 `existing` 项目中已有服务器的 ID，按启动顺序排列。"
+            "它们没有域名；`port` 与 `probe` 用于检查其启动测试。",
+        ),
+        "site": Text(
+            "The site of `servers`; required only if the department has several `existing` sites.",
+            "`servers` 所在的中心；部门有多个 `existing` 中心时才须填写。",
+        ),
+        "protect": Text(
+            "Copies the servers of a self-managed application to another site, whatever runs in them.",
+            "将自管应用的服务器整机复制到另一个中心，不论其中运行什么。",
         ),
         "tier": Text("The service tier, one of `tiers`.", "服务等级，取自 `tiers`。"),
         "title": Text("The display name.", "显示名称。"),

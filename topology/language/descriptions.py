@@ -19,6 +19,7 @@ from topology.language.rehearsal_descriptions import (
     REHEARSAL_OBJECT_DESCRIPTIONS,
 )
 from topology.language.site_descriptions import SITE_KEY_DESCRIPTIONS
+from topology.language.whole_server_descriptions import WHOLE_SERVER_KEY_DESCRIPTIONS, WHOLE_SERVER_OBJECT_DESCRIPTIONS
 
 OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Cloud": Text("The whole cloud; the top level of the topology.", "整个政务云：拓扑文件的顶层。"),
@@ -66,6 +67,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     "Drill": Text("A failure drill.", "一次故障演练。"),
     **BILLING_OBJECT_DESCRIPTIONS,
     **REHEARSAL_OBJECT_DESCRIPTIONS,
+    **WHOLE_SERVER_OBJECT_DESCRIPTIONS,
     "Accepted": Text("A validation warning that is suppressed until a date.", "在某日之前予以接受的警告。"),
     "AcceptedDrift": Text("Manual drift that is tolerated until a date.", "在某日之前允许保留的手工添加项。"),
     "Titles": Text("Display text in Chinese, English or both.", "用于显示的自由文本，可中英双语。"),
@@ -278,6 +280,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "quota": Text("The department's quota at each site.", "在每个中心的配额。"),
         "sites": Text("The department's sites; all sites if empty.", "所在的中心；空则为全部。"),
+        "existing": Text(
+            "The ID of the project that the department already has, by site. govcloud builds nothing for it there.",
+            "部门在各中心已有项目的 ID；govcloud 不在这些中心为其建设任何资源。",
+        ),
         "applications": Text("The department's applications.", "所运行的应用。"),
     },
     "Image": {
@@ -357,6 +363,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     },
     **BILLING_KEY_DESCRIPTIONS,
     **REHEARSAL_KEY_DESCRIPTIONS,
+    **WHOLE_SERVER_KEY_DESCRIPTIONS,
     "AcceptedDrift": {
         "id": Text("The resource ID, as shown by `govcloud drift`.", "`govcloud drift` 所显示的 id。"),
         "reason": Text("Why the resource is tolerated.", "保留的理由。"),

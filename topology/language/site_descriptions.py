@@ -54,6 +54,14 @@ SITE_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The NTP servers for the site's hosts, by name or address.", "其主机的 NTP 服务器（名称或地址）。"
         ),
         "limits": Text("The site's timeouts.", "该中心的超时时间。"),
+        "movers": Text(
+            "The servers that copy disks; required where an application with `protect` runs or is copied to.",
+            "负责复制磁盘的服务器；设有 `protect` 的应用所在的中心及其目标中心均须填写。",
+        ),
+        "ceph": Text(
+            "Access to the site's Ceph, so that a copy reads only the changed blocks instead of whole disks.",
+            "对本中心 Ceph 的访问；复制时只读取变化的数据块，而无需读取整块磁盘。",
+        ),
         "waived_checks": Text(
             "Preflight checks that the site's team has waived, as check ID and reason. They do not stop `deploy`.",
             "中心运维团队已豁免的预检项，写作检查项编号与理由；这些检查项不会阻止 `deploy`。",

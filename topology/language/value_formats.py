@@ -10,6 +10,7 @@ from topology.model.billing import Money
 from topology.model.flows import FlowEndName, PortRange
 from topology.model.oversight import TargetName
 from topology.model.values import Argument, JumpHostAddress, Webhook
+from topology.model.whole_servers import ConfigFile, ProjectId, ServerId
 
 _PATH_CHARACTERS = Text(
     "each part starts with a letter, a digit or _, and has no spaces", "各级名称以字母、数字或 _ 开头，且不含空格"
@@ -116,6 +117,9 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
             "请写 0.08 这样的金额，不带正负号、逗号和单位，小数至多 6 位",
         ),
     ),
+    (ServerId, Text("write the ID that `openstack server list` shows", "请写 `openstack server list` 显示的 ID")),
+    (ProjectId, Text("write the ID that `openstack project list` shows", "请写 `openstack project list` 显示的 ID")),
+    (ConfigFile, Text("write an absolute path, such as /etc/ceph/east.conf", "请写绝对路径，如 /etc/ceph/east.conf")),
     (applications.HeaderName, Text("use only letters, digits and -", "只能使用字母、数字和 -")),
     (applications.SingleLine, Text("write one line of 1 to 1,000 characters", "请写一行文本，长 1 至 1,000 个字符")),
     (

@@ -300,9 +300,12 @@ class Cloud(Strict):
         return Platform(self.release_of(service), self.architecture)
 
     def sites_of(self, department: str) -> tuple[str, ...]:
-        """Return the sites of a department, in the order of the file."""
-        chosen = self.departments[department].sites
-        return tuple(s for s in self.sites if not chosen or s in chosen)
+        """Return the sites at which a department has a stack, in the order of the file.
+
+        Stacks, subnets and quotas all follow from this list, so leaving out its `existing` sites keeps them untouched.
+        """
+        owner = self.departments[department]
+        return tuple(s for s in self.sites if (not owner.sites or s in owner.sites) and s not in owner.existing)
 
     def spans_active_sites(self, service: Service) -> bool:
         """Return whether a service has servers at two active sites of one city, as `sync: city` requires."""

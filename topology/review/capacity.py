@@ -187,7 +187,7 @@ _ADD_CAPACITY_FIX = Text(
 
 def _find_oversized_quotas(context: ReviewContext) -> Iterator[Problem]:
     for name, department in context.cloud.departments.items():
-        for key, unit in _CAPACITY_UNITS.items():
+        for key, unit in _CAPACITY_UNITS.items() if context.cloud.sites_of(name) else ():
             quota = getattr(department.quota, _QUOTA_KEY_BY_CAPACITY[key])
             most = max(getattr(context.cloud.sites[site].capacity, key) for site in context.cloud.sites_of(name))
             if quota > most * unit:
@@ -206,7 +206,7 @@ def _find_oversold_sites(context: ReviewContext) -> Iterator[Problem]:
     """
     cloud = context.cloud
     for site in context.active_sites:
-        quotas = [one.quota for one in cloud.departments.values() if not one.sites or site in one.sites]
+        quotas = [one.quota for name, one in cloud.departments.items() if site in cloud.sites_of(name)]
         for key, unit in _CAPACITY_UNITS.items():
             capacity = getattr(cloud.sites[site].capacity, key) * unit
             # Rule T545 reports a single quota above the capacity.

@@ -13,6 +13,7 @@ from govcloud.text import Text
 from topology.derived.dependencies import list_dependencies
 from topology.derived.network_flows import list_source_applications
 from topology.derived.protection import Protection, list_protection
+from topology.derived.whole_servers import count_servers_by_site
 from topology.diagnostics.findings import Severity
 from topology.diagnostics.review_rule import FileProblem, ReviewRule
 from topology.diagnostics.rules import Path, Problem, ValidationRule
@@ -179,9 +180,8 @@ def _list_tiered_workloads(context: ReviewContext) -> Iterator[TieredWorkload]:
             path: Path = ("services", name, "placement")
             yield TieredWorkload(path, service.tier, cloud.tiers[service.tier], context.sites_of(service))
     for name, department in cloud.departments.items():
-        department_sites = cloud.sites_of(name)
         for title, application in department.applications.items():
-            sites = tuple(site for site in department_sites if cloud.count_instances(application, site))
+            sites = tuple(count_servers_by_site(cloud, name, application))
             path = ("departments", name, "applications", title)
             yield TieredWorkload(path, application.tier, cloud.tiers[application.tier], sites)
 

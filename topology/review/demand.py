@@ -67,7 +67,8 @@ def _find_first_shortfall(context: ReviewContext) -> Iterator[Problem]:
 def _find_requests_at_other_sites(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
     for name, request in cloud.demand.items():
-        sites = cloud.sites_of(cloud.current_names.reverse.translate_department(request.department))
+        department = cloud.current_names.reverse.translate_department(request.department)
+        sites = (*cloud.sites_of(department), *cloud.departments[department].existing)
         if request.site not in sites:
             message = Text(
                 f"{request.department} has no project at {request.site}",

@@ -207,7 +207,7 @@ def _find_needs_across_isolation(context: ReviewContext) -> Iterator[Problem]:
         template = cloud.get_template(application.spec)
         for service in filter(None, (need.service for need in application.spec.needs.values())):
             is_inside = context.zone(cloud.services[service]) in isolated
-            for source in application.spec.clients or (template.zone,):
+            for source in (template.zone,) if application.spec.template else application.spec.clients:
                 is_outside = template.floating or source not in cloud.zones
                 leaves = source in isolated and not is_inside
                 if leaves or (is_outside and is_inside and source not in isolated):

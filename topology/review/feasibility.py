@@ -10,6 +10,7 @@ from topology.derived.applications import list_applications
 from topology.derived.backup_policy import DAILY_BACKUP_LEVEL, map_backup_policies
 from topology.derived.backup_space import COMPRESSION, DATA_SHARE, DEFAULT_DAYS
 from topology.derived.service_kind import list_databases
+from topology.derived.whole_servers import find_existing_site
 from topology.diagnostics.rules import Problem
 from topology.model import Service
 from topology.model.applications import Program
@@ -130,6 +131,10 @@ def _find_missing_standbys(context: ReviewContext) -> Iterator[Problem]:
     servers = Counter[tuple[object, ...]]()
     for one in context.server_sets:
         servers[one.path] += one.servers * (one.site in context.active_sites)
+    for application in list_applications(context.cloud):
+        # Nothing says that one existing server can take over from another, so they count as one.
+        if find_existing_site(context.cloud, application.department, application.spec) in context.active_sites:
+            servers[application.path] = 1
     for path, name, tier, sites in context.tiered_workloads:
         count = servers[path[:2] if path[0] == "services" else path]
         if sites and not count and path[0] == "departments":
