@@ -17,6 +17,7 @@ from commands.flow.group import register_flow_commands
 from commands.help.texts import ROOT_HELP
 from commands.init import init
 from commands.lab.group import lab
+from commands.protect.group import protect
 from commands.registration import (
     AsJson,
     Debug,
@@ -36,6 +37,7 @@ from govcloud.console import Console
 app = create_app(ROOT_HELP)
 for _group in (handbook.commands, dashboard_command.commands, applications, state, secrets, drill, lab, report, usage):
     app.add_typer(_group)
+app.add_typer(protect)
 register_flow_commands(app)
 command(app, "init")(init)
 

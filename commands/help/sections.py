@@ -14,7 +14,7 @@ SECTIONS: dict[str, dict[Text, tuple[str, ...]]] = {
         Text("Monitor", "监控"): ("status", "dashboard", "drift", "usage"),
         Text("Recover", "恢复"): ("recover", "approve", "vouch", "restore", "join"),
         Text("Rehearse", "演练"): ("drill", "report", "handbook"),
-        Text("Applications and data", "应用与数据"): ("app", "flow", "wave", "migrate"),
+        Text("Applications and data", "应用与数据"): ("app", "protect", "flow", "wave", "migrate"),
         Text("Maintain", "维护"): ("switchover", "secrets", "state", "inventory"),
     },
     "app": {

@@ -24,7 +24,7 @@ from govcloud.text import Text
 from operations.isolated_failover.inspection import locate_access_folders
 from operations.isolated_failover.record import IsolatedRunRecord, error_to_stored_message, upload_test_records
 from playbooks.controller.deployed_cloud import DeployedCloud
-from stacks.isolated_network.api import OpenStackSiteApi, SiteApi
+from stacks.isolated_network.api import SiteApi, connect_to_site
 from stacks.isolated_network.resources import (
     NetworkLease,
     find_lease,
@@ -125,10 +125,6 @@ def is_local_controller_alive(home: StateDirectory, run: str) -> bool | None:
 def list_unremoved_tests(home: StateDirectory) -> list[IsolatedFailoverResult]:
     """Return the recorded tests that may still have resources."""
     return [result for result in read_isolated_failovers(home) if result.resources != "removed"]
-
-
-def connect_to_site(cloud: Cloud, site: str) -> SiteApi:
-    return OpenStackSiteApi(site, cloud.sites[site].openstack, cloud.sites[site].limits.api)
 
 
 def remove_test_failovers(deployed: DeployedCloud, *, with_kept: bool) -> RemovalOutcome:

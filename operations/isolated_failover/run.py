@@ -48,10 +48,10 @@ from operations.isolated_failover.phases import PreparedTest, build_isolated_net
 from operations.isolated_failover.plan import IsolatedFailoverPlan
 from operations.isolated_failover.planner import plan_isolated_failover
 from operations.isolated_failover.record import IsolatedRunRecord, list_untested, upload_test_records
-from operations.isolated_failover.removal import LEASE_DURATION, LeftoverRemover, build_busy_error, connect_to_site
+from operations.isolated_failover.removal import LEASE_DURATION, LeftoverRemover, build_busy_error
 from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
-from stacks.isolated_network.api import SiteApi
+from stacks.isolated_network.api import SiteApi, connect_to_site
 from stacks.isolated_network.build import create_network, write_lease
 from stacks.isolated_network.quota import require_quota
 from stacks.isolated_network.resources import (

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, Self
 
@@ -13,8 +13,16 @@ from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
 from inventories.fleet import Fleet
 from inventories.hosts import HostRegistry, build_host_registry
-from inventories.loading import FindBundle, LoadedInventory, no_bundle, open_inventory_for_hosts, use_inventory_routes
+from inventories.loading import (
+    FindBundle,
+    LoadedInventory,
+    no_bundle,
+    open_inventory_for_hosts,
+    stack_output_reader,
+    use_inventory_routes,
+)
 from inventories.operator_credentials import OperatorCredentials, issue_operator_credentials
+from inventories.protected_servers import ProtectedServer, list_protected_servers
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts
 from playbooks.controller.connections import HostConnections, connect_hosts
 from stacks.rollout.workspace import Workspace, build_workspace
@@ -82,6 +90,12 @@ class DeployedCloud:
     @cached_property
     def configured_fleet(self) -> Fleet:
         return Fleet.from_variables(self.configured_variables)
+
+    def list_protected_servers(self, applications: Collection[str] = ()) -> list[ProtectedServer]:
+        """Return the servers that are copied whole, of these applications or of all."""
+        folder = self.path if self.path.is_dir() else self.path.parent
+        read_outputs = cache(stack_output_reader(self.home, folder, os.environ, self.note))
+        return list_protected_servers(self.cloud, read_outputs, applications)
 
     def build_workspace(self, sites: tuple[str, ...] = (), departments: tuple[str, ...] = ()) -> Workspace:
         """Return the stacks of these sites and departments, or of all. Raises WrongUsage for an unknown name."""

@@ -1,4 +1,4 @@
-"""Sends the requests of a test failover to one site's OpenStack, as the account and project in clouds.yaml."""
+"""Manages resources that are in no stack at one site, as the account and in the project of its clouds.yaml entry."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ from typing import Any, Protocol
 from govcloud.errors import GovcloudError
 from stacks.paging import Query, list_all_pages
 from stacks.sites import call_catching_errors, connect, http_error
+from topology.model import Cloud
 
-NOVA, NEUTRON, CINDER, KEYSTONE = "compute", "network", "block_storage", "identity"
+NOVA, NEUTRON, CINDER, GLANCE, KEYSTONE = "compute", "network", "block_storage", "image", "identity"
 MIN_TIMEOUT_S = 60.0
 """The minimum request timeout. A site's `limits.api` is sized for queries, and creates and deletes take longer."""
 
@@ -20,13 +21,21 @@ class SiteApi(Protocol):
 
     @property
     def project_id(self) -> str:
-        """The id of the OpenStack project in which the test failover's resources are created."""
+        """The id of the OpenStack project in which resources are created."""
 
     def has_volumes(self) -> bool:
         """Return whether the site has block storage, which is optional."""
 
-    def send(self, service: str, method: str, path: str, body: Any = None, query: Query | None = None) -> Any:
-        """Send an API request and return the JSON response. Raises GovcloudError, except for a 404 on DELETE."""
+    def send(
+        self, service: str, method: str, path: str, body: Any = None, query: Query | None = None, *, version: str = ""
+    ) -> Any:
+        """Send a request, of the microversion `version`, and return the JSON response.
+
+        Raises GovcloudError, except for a 404 on DELETE.
+        """
+
+    def find(self, service: str, path: str, *, version: str = "") -> Any:
+        """Return the JSON response to a GET request, or None if the object does not exist."""
 
 
 class OpenStackSiteApi:
@@ -43,11 +52,19 @@ class OpenStackSiteApi:
     def has_volumes(self) -> bool:
         return bool(self._call(lambda: self._connection.endpoint_for("block-storage")))
 
-    def send(self, service: str, method: str, path: str, body: Any = None, query: Query | None = None) -> Any:
+    def send(
+        self, service: str, method: str, path: str, body: Any = None, query: Query | None = None, *, version: str = ""
+    ) -> Any:
+        return self._request(service, method, path, version, may_be_gone=method == "DELETE", json=body, params=query)
+
+    def find(self, service: str, path: str, *, version: str = "") -> Any:
+        return self._request(service, "GET", path, version, may_be_gone=True)
+
+    def _request(self, service: str, method: str, path: str, version: str, *, may_be_gone: bool, **content: Any) -> Any:
         def request() -> Any:
             adapter = getattr(self._connection, service)
-            response = adapter.request(path, method, json=body, params=query, raise_exc=False)
-            if method == "DELETE" and response.status_code == 404:
+            response = adapter.request(path, method, microversion=version or None, raise_exc=False, **content)
+            if may_be_gone and response.status_code == 404:
                 return None
             if response.status_code >= 400:
                 raise http_error(f"{service} ({method} {path})", response)
@@ -60,6 +77,10 @@ class OpenStackSiteApi:
         if isinstance(result, GovcloudError):
             raise result
         return result
+
+
+def connect_to_site(cloud: Cloud, site: str) -> SiteApi:
+    return OpenStackSiteApi(site, cloud.sites[site].openstack, cloud.sites[site].limits.api)
 
 
 def list_collection(api: SiteApi, service: str, path: str, key: str, query: Query | None = None) -> list[Any]:

@@ -22,6 +22,7 @@ LOCAL_ONLY_NAMES = frozenset(
         "shared.json",
         "replaced",
         "installed-packages.txt",
+        "copy-errors",
         "seen-down.json",
         "seen-failovers.json",
     }

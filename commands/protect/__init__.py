@@ -1,0 +1,1 @@
+"""`govcloud protect`: recovery points of whole servers."""

@@ -1,0 +1,79 @@
+"""The commands under `govcloud protect`."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from commands import options as o
+from commands.help.command_help import CommandHelp
+from commands.registration import LANG, command, create_group
+from govcloud.console import Console
+from govcloud.text import Text
+
+_RUN = CommandHelp(
+    Text(
+        "Make a recovery point of each protected server at its target site. Only changed blocks are sent.",
+        "在目标中心为每台受保护的服务器创建一个恢复点；只传输变化的数据块。",
+    ),
+    ("govcloud protect run city.yaml", "govcloud protect run city.yaml --forever"),
+)
+_VERIFY = CommandHelp(
+    Text(
+        "Read each server's newest recovery point back, and compare its hashes with the source's.",
+        "读回每台服务器最新的恢复点，并与源盘比对散列值。",
+    ),
+    ("govcloud protect verify city.yaml --application health-registry",),
+)
+Applications = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--application",
+        help=Text("only this application (DEPARTMENT-APPLICATION); repeatable", "仅限该应用（部门-应用）；可重复").say(
+            LANG
+        ),
+    ),
+]
+Forever = Annotated[
+    bool,
+    typer.Option(
+        "--forever",
+        help=Text(
+            "copy each server at its interval and verify it daily, until the topology changes",
+            "按各自的间隔持续复制并每日校验，直到拓扑变更",
+        ).say(LANG),
+    ),
+]
+Parallel = Annotated[
+    int, typer.Option(min=1, max=12, help=Text("servers to work on at a time", "同时处理的服务器数").say(LANG))
+]
+
+protect = create_group(
+    "protect",
+    CommandHelp(
+        Text("Copy whole servers to another site, and test the copies.", "把整机复制到另一中心并测试副本。"),
+        _RUN.examples,
+    ),
+)
+
+
+@command(protect, "run", about=_RUN)
+def run(
+    console: Console,
+    path: o.Topology,
+    application: Applications = None,
+    parallel: Parallel = 8,
+    *,
+    forever: Forever = False,
+) -> int:
+    from commands.protect.run import run_work
+
+    return run_work(console, path, "copy", application or (), parallel, forever=forever)
+
+
+@command(protect, "verify", about=_VERIFY)
+def verify(console: Console, path: o.Topology, application: Applications = None, parallel: Parallel = 8) -> int:
+    from commands.protect.run import run_work
+
+    return run_work(console, path, "verify", application or (), parallel)
