@@ -19,13 +19,15 @@ def find_lab(cloud: Cloud) -> LabAccess | None:
     if read_requested_environment() is FaultEnvironment.PRODUCTION:
         return None
 
-    from dr_drills.drills.lab_access import LabAccess
-    from lab.injector import LabInjector
     from lab.layout import resolve_layout
-    from lab.up import load_sites
     from lab.wan.wiring import wiring_file
 
     layout = resolve_layout(cloud.name)
     if not wiring_file(layout.run).exists():
         return None
+
+    from dr_drills.drills.lab_access import LabAccess
+    from lab.injector import LabInjector
+    from lab.up import load_sites
+
     return LabAccess(LabInjector(cloud, layout), lambda: load_sites(cloud, layout))

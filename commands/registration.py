@@ -276,4 +276,8 @@ def _to_usage_error(error: TyperException) -> WrongUsage:
 def run_and_exit(app: typer.Typer) -> None:
     """Run `app` over the process's arguments and exit."""
     install_signal_handlers()
+    # Typer builds all commands before it parses a word, so it is given only the one that the first argument names.
+    if named := [one for one in app.registered_commands if one.name in sys.argv[1:2]]:
+        app = copy(app)
+        app.registered_commands, app.registered_groups = named, []
     sys.exit(run_cli(app, sys.argv[1:]))

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
-from dr_drills.drills.resolution import TAKEOVER_PLANS
 from dr_drills.evidence.journal.event import Event, EventKind, find_outage_start_event
 from dr_drills.evidence.phases import PHASES
 from dr_drills.faults.active_fault import ActiveFault
@@ -136,6 +135,8 @@ def may_lack_last_events(events: Sequence[Event]) -> bool:
 
 
 def _plans_takeover(events: Sequence[Event]) -> bool:
+    from dr_drills.drills.resolution import TAKEOVER_PLANS  # noqa: PLC0415 - `status` must not load the planner
+
     began = next((e.data for e in events if e.kind == EventKind.RUN_BEGAN), {})
     return any(request["kind"] in TAKEOVER_PLANS for request in began.get("script", {}).get("courses", ()))
 

@@ -6,10 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from dr_drills.drills.history import has_run_ended, is_production_run, list_unhealed_faults
-from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.evidence.approvals.plan_file import hash_plan
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.file import read_events
@@ -21,6 +20,9 @@ from govcloud.locks import try_lock
 from govcloud.text import Text
 from topology.derived.production_faults import find_fault_support
 from topology.planning.plan import RULES_BY_PLAN_KIND
+
+if TYPE_CHECKING:
+    from dr_drills.drills.resolution import ResolvedScenario
 
 LOCK_FILE = "lock"
 
@@ -169,6 +171,8 @@ def require_no_open_run(folder: Path, *, for_recovery: bool = False) -> None:
 
 def read_run_scenario(run: RecordedRun) -> ResolvedScenario:
     """Return the resolved scenario recorded in a run's journal. Raises InputInvalid if it is missing."""
+    from dr_drills.drills.resolution import ResolvedScenario  # noqa: PLC0415 - `status` must not load the planner
+
     if run.read_error:
         raise run.read_error
     try:

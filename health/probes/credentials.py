@@ -6,6 +6,7 @@ import os
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import TYPE_CHECKING, Self
 
 if TYPE_CHECKING:
@@ -40,10 +41,15 @@ class ProbeCredentials:
 
 
 def create_tls_context(keys: ProbeCredentials) -> ssl.SSLContext:
-    """Return a TLS context that trusts only the cloud's CA and presents the operator's certificate."""
-    tls = ssl.create_default_context(cadata=keys.ca_certificate)
-    if keys.certificate:
-        with memory_file(keys.certificate + "\n" + keys.key) as path:
+    """Return the shared TLS context that trusts only the cloud's CA and presents the operator's certificate."""
+    return _build_tls_context(keys.ca_certificate, keys.certificate, keys.key)
+
+
+@lru_cache(maxsize=4)  # a command makes a client for each kind of probe, and some for each poll
+def _build_tls_context(ca_certificate: str, certificate: str, key: str) -> ssl.SSLContext:
+    tls = ssl.create_default_context(cadata=ca_certificate)
+    if certificate:
+        with memory_file(certificate + "\n" + key) as path:
             tls.load_cert_chain(path)
     return tls
 

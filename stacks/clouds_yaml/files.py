@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import lru_cache
 from json import detect_encoding
 from pathlib import Path
 from typing import Any
@@ -43,6 +44,8 @@ _SYNTAX_CAUSES = (
     ("cannot start any token|alias|anchor|tag|flow|block scalar|directive", _SPECIAL_VALUE, QUOTE_FIX),
 )
 """Explanations of YAML syntax errors: a pattern for PyYAML's message, and the cause and fix to show instead."""
+_compose = lru_cache(maxsize=3)(yaml.compose)
+"""A command reads the files several times for each site. The key is their text, so an edit takes effect at once."""
 
 
 @dataclass(frozen=True)
@@ -99,7 +102,7 @@ def read_config_file(path: Path) -> ConfigFile:
     file = ConfigFile(path)
     try:
         _require_decoded_values(text)
-        root = yaml.compose(text, yaml.SafeLoader)
+        root = _compose(text, yaml.SafeLoader)
         data = None if root is None else _convert_node(root, (), file)
     except yaml.YAMLError as error:
         failure = _explain_syntax_error(path, text, error)

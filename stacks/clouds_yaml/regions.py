@@ -7,6 +7,7 @@ import ssl
 from collections.abc import Mapping
 from difflib import get_close_matches
 from pathlib import Path
+from threading import Lock
 from typing import Any
 
 from govcloud.errors import InputInvalid
@@ -35,6 +36,8 @@ _REQUIRED_KEYS: Mapping[str, tuple[tuple[str, ...], ...]] = {
 }
 """The required `auth` keys of each auth type (without its `v3` prefix). One key of each group must be set."""
 _OUTSIDE_AUTH = (*CONNECTION_KEYS, "verify", "insecure", "regions", "identity_api_version")
+_finding_plugin = Lock()
+"""The first search for an auth plugin reads all installed packages. The other sites' threads wait for its result."""
 
 
 def read_region_settings(name: str) -> CloudRegion:
@@ -115,7 +118,8 @@ def _check_auth_keys(entry: CloudEntry, config: Mapping[str, Any]) -> None:
 
     auth_type = str(config["auth_type"])
     try:
-        options = loading.get_plugin_loader(auth_type).get_options()
+        with _finding_plugin:
+            options = loading.get_plugin_loader(auth_type).get_options()
     except exceptions.NoMatchingPlugin:
         what = Text(f"`auth_type` {auth_type} is unknown", f"未知的 `auth_type`：{auth_type}")
         fix = Text("use password or v3applicationcredential", "请使用 password 或 v3applicationcredential")

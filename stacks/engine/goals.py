@@ -11,8 +11,8 @@ from pulumi.runtime.proto import resource_pb2
 
 from stacks.engine.deployment import Resource
 from stacks.engine.provider import Unsupported
+from stacks.engine.structs import from_struct
 from stacks.engine.urns import PROVIDER_PREFIX, Alias
-from stacks.engine.values import from_struct
 
 _DURATION = re.compile(r"(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)")
 _SECONDS_PER_UNIT = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}

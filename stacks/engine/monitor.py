@@ -22,7 +22,8 @@ from stacks.engine.providers import ProviderConnection, ProviderRegistry
 from stacks.engine.reads import ReadHandler
 from stacks.engine.record import LOG, ResourceError, ResourceSkipped, RunRecord
 from stacks.engine.steps import ResourceStep, StepContext, apply_replace_on_changes, choose_step
-from stacks.engine.values import from_struct, to_struct, without_unknown
+from stacks.engine.structs import from_struct, to_struct
+from stacks.engine.values import without_unknown
 
 Response = TypeVar("Response")
 _FEATURES = (

@@ -11,14 +11,13 @@ from stacks.engine.events import Op, ResourceChange
 from stacks.engine.provider import Properties
 from stacks.engine.providers import ProviderRegistry
 from stacks.engine.record import ResourceError, RunRecord
+from stacks.engine.structs import from_struct, to_struct
 from stacks.engine.values import (
     UNKNOWN,
     escape_unknowns,
-    from_struct,
     has_secret,
     has_unknown,
     mark_secret_outputs,
-    to_struct,
 )
 
 _REFERENCE = "pulumi:pulumi:StackReference"

@@ -173,8 +173,9 @@ def _require_consistent_pins(locks: dict[str, tuple[Pin, ...]], playbooks_dir: P
 
 
 def _read_yaml_mapping(path: Path) -> dict[str, Any]:
+    text = path.read_text(encoding="utf-8")
     try:
-        found = yaml.safe_load(path.read_text(encoding="utf-8"))
+        found = yaml.load(text, yaml.CSafeLoader)
     except yaml.YAMLError as error:
         raise _invalid_input_error(path, str(error), str(error)) from error
     if not isinstance(found, dict):

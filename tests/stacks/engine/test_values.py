@@ -1,4 +1,4 @@
-"""Tests of stacks.engine.values."""
+"""Tests of property values, and of their conversion to protobuf."""
 
 from __future__ import annotations
 
@@ -8,17 +8,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stacks.engine.provider import Unsupported
+from stacks.engine.structs import from_struct, to_struct
 from stacks.engine.values import (
     SIGNATURE,
     UNKNOWN,
-    from_struct,
     has_secret,
     has_unknown,
     mark_secret,
     mark_secret_outputs,
     mask_secrets,
     reveal_secrets,
-    to_struct,
     without_unknown,
 )
 
