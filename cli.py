@@ -45,7 +45,7 @@ command(app, "init")(init)
 def main() -> None:
     """Run the command line and exit with its code."""
     # A large topology allocates many long-lived objects; at the default threshold GC took an eighth of the run time.
-    gc.set_threshold(250_000, 20, 20)
+    gc.set_threshold(500_000, 20, 20)
     # At exit, Python would search all modules and models for cycles, only to free memory that it is about to return.
     atexit.register(gc.freeze)
     run_and_exit(app)
@@ -193,7 +193,6 @@ def status(
 ) -> int:
     from commands.drill.run import warn_active_faults
     from commands.status.health import print_status
-    from commands.status.isolation import show_isolation
     from commands.status.readiness import require_valid_options, show_readiness
     from health.status.cloud import collect_status
     from playbooks.controller.deployed_cloud import open_cloud
@@ -206,6 +205,8 @@ def status(
             if readiness:
                 return show_readiness(console, cloud, publish=publish)
             if isolation:
+                from commands.status.isolation import show_isolation
+
                 return show_isolation(console, cloud)
             return print_status(console, collect_status(cloud), path)
 

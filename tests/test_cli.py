@@ -251,6 +251,29 @@ def test_importing_cli_loads_no_heavy_package() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("needed", "unneeded"),
+    [
+        (
+            "commands.status.health, commands.drill.run, dr_drills.drills.runs, health.status.cloud",
+            "dr_drills.failover.executor",
+        ),
+        (
+            "commands.recover.run, dr_drills.repair.observe, dr_drills.drills.guards.stop_switch",
+            "dr_drills.drills.active_run",
+        ),
+    ],
+    ids=["status", "recover"],
+)
+def test_observing_a_cloud_loads_nothing_that_only_changes_one(needed: str, unneeded: str) -> None:
+    """Imports are most of the CPU time of `status` and `recover --plan-only`."""
+    names = (unneeded, "google.protobuf", "pulumi", "jinja2", "ansible_runner")
+    line = f"import sys, {needed}, stacks.engine.state; print([name for name in {names!r} if name in sys.modules])"
+    found = subprocess.run([sys.executable, "-c", line], capture_output=True, text=True, check=True, timeout=60)
+    assert found.stdout.strip() == "[]"
+
+
+@pytest.mark.slow
 def test_help_costs_less_than_three_times_importing_typer() -> None:
     """--help takes about 1.8 times the CPU time of importing Typer, and a busy machine adds up to 0.3 to that ratio.
 

@@ -107,7 +107,7 @@ class RecoverCommand:
         With --plan-only or --watch, running drills are only reported: --plan-only must change nothing, and --watch
         would stop every drill.
         """
-        from dr_drills.recovery.handover import list_running_drills, stop_running_drills
+        from dr_drills.drills.guards.stop_switch import list_running_drills
 
         console, options = self._console, self._options
         if not (names := ", ".join(list_running_drills(self._inspector.tools))):
@@ -120,6 +120,9 @@ class RecoverCommand:
         )
         if options.plan_only or options.watch:
             return False
+
+        from dr_drills.recovery.handover import stop_running_drills
+
         if not options.yes:
             require_confirmation(console, Text("Stop the drill? (yes/no)", "中止该演练？(yes/no)"))
         stop_running_drills(self._deployed)
@@ -349,7 +352,7 @@ class RecoverCommand:
 
     def _wait_for_failure(self) -> CloudDiagnosis:
         """Poll the cloud until it needs a repair or a recovery plan, and return that diagnosis. Print any changes."""
-        from dr_drills.recovery.handover import list_running_drills
+        from dr_drills.drills.guards.stop_switch import list_running_drills
 
         before: object = None
         while True:

@@ -9,17 +9,12 @@ from dr_drills.drills.active_run import hold_drill_lock
 from dr_drills.drills.drill import heal_runs
 from dr_drills.drills.environment import EventCallback
 from dr_drills.drills.failover_tools import FailoverTools
-from dr_drills.drills.guards.running import observe_drills
 from dr_drills.drills.guards.stop import stop_drills
-from dr_drills.drills.guards.stop_switch import open_stop_switch
 from dr_drills.drills.history import is_production_run
 from dr_drills.drills.lab_access import FindLab
 from dr_drills.drills.runs import find_run, get_drills_directory, list_runs, read_run_scenario
-from dr_drills.evidence.journal.etcd_client import EtcdClient
-from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY
 from dr_drills.recovery.planning import observe_stable_states
 from govcloud.errors import GateRefused
-from govcloud.parallel import BackgroundCalls
 from govcloud.polling import poll
 from govcloud.text import Text
 from playbooks.controller.deployed_cloud import DeployedCloud
@@ -33,28 +28,8 @@ STOP_STALL_TIMEOUT_S = 30.0
 PLANNED_MOVES = frozenset({PlanKind.SWITCHOVER, PlanKind.CITY_SWITCHOVER, PlanKind.FAILBACK})
 LOCK_TIMEOUT_S = LEASE_TTL_S + 5
 """How long to wait for the drill lock: long enough for the locks of a dead process on another machine to expire."""
-LOOKUP_TIMEOUT_S, POLL_INTERVAL_S = 2.0, 1.0
+POLL_INTERVAL_S = 1.0
 LOCK_ERROR_CODES = frozenset({"cloud-locked", "backend-lease-held", "drill-lock-held"})
-
-
-def list_running_drills(tools: FailoverTools) -> list[str]:
-    """Return the drills that a live controller is executing on any machine. Recoveries are not drills."""
-    switch = open_stop_switch(tools)
-    etcd = find_member_with_drill_lock(switch.shared) if switch.shared else None
-    return sorted(observe_drills(switch.folder, get_drills_directory(tools.deployed.home), etcd).running)
-
-
-def find_member_with_drill_lock(etcd: EtcdClient) -> EtcdClient | None:
-    """Return a client for the first etcd member that responds, or None if no process holds the drill lock.
-
-    All members are queried in parallel, so that a recovery does not wait for the member at a lost site.
-    """
-    members = {address: EtcdClient(etcd.name, (address,), etcd.keys) for address in etcd.addresses}
-    calls = BackgroundCalls({address: partial(one.get_key, DRILL_LOCK_KEY) for address, one in members.items()})
-    while finished := calls.take_next(LOOKUP_TIMEOUT_S):
-        if not isinstance(finished[1], Exception):
-            return members[finished[0]] if finished[1] else None
-    return None
 
 
 def stop_running_drills(deployed: DeployedCloud) -> None:

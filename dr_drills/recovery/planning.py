@@ -24,7 +24,6 @@ from dr_drills.failover.executor import PlanRequest
 from dr_drills.failover.next_steps import RECOVER_HINT
 from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.failover.observe.services import list_etcd_sharers
-from dr_drills.recovery.incidents import may_have_served_alone
 from govcloud.errors import GateRefused, InputInvalid, WrongUsage
 from govcloud.text import Text
 from playbooks.controller.deployed_cloud import DeployedCloud
@@ -226,6 +225,8 @@ def _estimate_data_loss(tools: FailoverTools, services: tuple[str, ...], site: s
     loss = build_database_driver(tools).estimate_data_loss(services, site)
     if loss is None or not loss.list_lossless_services():
         return loss
+    from dr_drills.recovery.incidents import may_have_served_alone  # noqa: PLC0415 - loads all that runs a plan
+
     runs = list_incident_journals(get_drills_directory(tools.deployed.home))
     return loss.withdraw_proofs([name for name in services if may_have_served_alone(runs, name, site)])
 

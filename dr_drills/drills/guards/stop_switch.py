@@ -20,20 +20,22 @@ from typing import Any
 from uuid import uuid4
 
 from dr_drills.drills.failover_tools import FailoverTools
-from dr_drills.drills.guards.running import register_running_drill
+from dr_drills.drills.guards.running import observe_drills, register_running_drill
+from dr_drills.drills.runs import get_drills_directory
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.clock import format_utc_now
 from dr_drills.evidence.journal.etcd_client import EtcdClient, build_etcd_clients
-from dr_drills.evidence.journal.etcd_store import DRILLS_PREFIX
+from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX
 from govcloud.errors import GateRefused, OutsideFailed
 from govcloud.files import write_atomically
 from govcloud.home import StateDirectory
-from govcloud.parallel import Unknown, call_parallel
+from govcloud.parallel import BackgroundCalls, Unknown, call_parallel
 from govcloud.polling import poll
 from govcloud.text import Text, make_printable
 from govcloud.times import format_time
 from playbooks.host.etcd_api import build_delete_op, build_put_op, build_range
 
+LOOKUP_TIMEOUT_S = 2.0
 STOP_PREFIX = f"{DRILLS_PREFIX}stop/"
 REQUESTS_PREFIX, LIFTS_PREFIX = f"{STOP_PREFIX}requests/", f"{STOP_PREFIX}lifts/"
 STOP_FOLDER = "drill-stop"
@@ -267,3 +269,23 @@ def watch_stop_switch(
             yield watch
         finally:
             ended.set()
+
+
+def list_running_drills(tools: FailoverTools) -> list[str]:
+    """Return the drills that a live controller is executing on any machine. Recoveries are not drills."""
+    switch = open_stop_switch(tools)
+    etcd = _find_member_with_drill_lock(switch.shared) if switch.shared else None
+    return sorted(observe_drills(switch.folder, get_drills_directory(tools.deployed.home), etcd).running)
+
+
+def _find_member_with_drill_lock(etcd: EtcdClient) -> EtcdClient | None:
+    """Return a client for the first etcd member that responds, or None if no process holds the drill lock.
+
+    All members are queried in parallel, so that a recovery does not wait for the member at a lost site.
+    """
+    members = {address: EtcdClient(etcd.name, (address,), etcd.keys) for address in etcd.addresses}
+    calls = BackgroundCalls({address: partial(one.get_key, DRILL_LOCK_KEY) for address, one in members.items()})
+    while finished := calls.take_next(LOOKUP_TIMEOUT_S):
+        if not isinstance(finished[1], Exception):
+            return members[finished[0]] if finished[1] else None
+    return None

@@ -18,6 +18,7 @@ from commands.plan_text import describe_plan, read_stated_loss
 from commands.recover import run as recover
 from commands.recover.run import RecoverOptions
 from dr_drills.drills.forecast import predict_steps
+from dr_drills.drills.guards import stop_switch
 from dr_drills.drills.planning import DrillOptions, PlannedRun
 from dr_drills.evidence.approvals.plan_file import read_plan_file
 from dr_drills.failover.executor import PlanRequest
@@ -58,7 +59,7 @@ class FakeInspector:
         self.tools = SimpleNamespace(deployed=self.deployed)
         self.hosts = self.nova = self
         self.drills: list[str] = []
-        monkeypatch.setattr(handover, "list_running_drills", lambda _: self.drills)
+        monkeypatch.setattr(stop_switch, "list_running_drills", lambda _: self.drills)
         monkeypatch.setattr(handover, "stop_running_drills", lambda *_: self.drills.clear())
         monkeypatch.setattr(observe, "CloudInspector", lambda *_: self)
         self._monkeypatch = monkeypatch

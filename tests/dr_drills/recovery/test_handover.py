@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from dr_drills.drills.guards import stop_switch
 from dr_drills.drills.guards.stop_switch import StopSwitch
 from dr_drills.drills.resolution import ResolvedScenario
 from dr_drills.drills.runs import get_drills_directory
@@ -33,13 +34,13 @@ def test_drill_on_another_machine_is_found_but_a_recovery_is_not(
     deployed: Any, trio: Trio, monkeypatch: pytest.MonkeyPatch, resolved: ResolvedScenario, found: list[str]
 ) -> None:
     """Only etcd knows of the run, and nothing is found once it has released the lock."""
-    monkeypatch.setattr(handover, "open_stop_switch", lambda _: StopSwitch(deployed.home, [trio.quorum()]))
+    monkeypatch.setattr(stop_switch, "open_stop_switch", lambda _: StopSwitch(deployed.home, [trio.quorum()]))
     elsewhere = deployed.path.parent / "elsewhere" / "run"
     with Journal.begin(elsewhere, "run", {"script": resolved.document()}, targets=trio.elsewhere()) as journal:
         journal.flush()
-        assert handover.list_running_drills(SimpleNamespace(deployed=deployed)) == found
+        assert stop_switch.list_running_drills(SimpleNamespace(deployed=deployed)) == found
 
-    assert handover.list_running_drills(SimpleNamespace(deployed=deployed)) == []
+    assert stop_switch.list_running_drills(SimpleNamespace(deployed=deployed)) == []
 
 
 def test_only_production_drills_with_faults_are_closed(deployed: Any, monkeypatch: pytest.MonkeyPatch) -> None:
