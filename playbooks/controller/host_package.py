@@ -83,7 +83,9 @@ def build_host_package() -> Mapping[str, str]:
     """Return the text of each file of the package by its relative path. Shell scripts become programs as they are."""
     folder = ROOT.joinpath(*PACKAGE.split("."))
     files = {"playbooks/__init__.py": "", "REVISION": f"{REVISION}\n"}
-    files |= {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in sorted(folder.rglob("*.py"))}
+    # Only movers run the calls in `disks`, and they have nothing installed.
+    modules = sorted(path for path in folder.rglob("*.py") if path.parent != folder / "disks")
+    files |= {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in modules}
     files |= {path.stem: path.read_text(encoding="utf-8") for path in sorted(folder.rglob("*.sh"))}
     for name, (interpreter, short_name) in PROGRAMS.items():
         module = f"{PACKAGE}.{short_name}"

@@ -50,6 +50,14 @@ def test_change_of_an_imported_module_changes_only_its_programs(copy):
     assert not {"patroni_guard.py", "failover_agent.py", "lease_agent.py", "govcloud-application"} & changed
 
 
+def test_change_of_the_movers_code_changes_no_host(copy):
+    before = build_host_package.__wrapped__()
+    with (copy / "disks/scan.py").open("a") as file:
+        file.write("# changed\n")
+
+    assert build_host_package.__wrapped__() == before
+
+
 def test_needed_modules_include_every_import_that_python_sees():
     """They are found by a pattern, because Ansible must not parse the whole package in each run."""
     modules = {name[:-3].replace("/", "."): text for name, text in build_host_package().items() if "/" in name}

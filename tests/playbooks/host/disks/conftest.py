@@ -1,0 +1,22 @@
+"""A mover, and a lease on it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from playbooks.host.disks.calls import Lease
+from tests.playbooks.host.disks.movers import LocalMovers
+
+
+@pytest.fixture
+def movers(tmp_path: Path) -> LocalMovers:
+    return LocalMovers(tmp_path)
+
+
+@pytest.fixture
+def lease(movers: LocalMovers) -> Iterator[Lease]:
+    with movers.hold() as held:
+        yield held
