@@ -79,6 +79,11 @@ def freeze(name: str, *, frozen: bool) -> None:
     (UNIFIED / name / "cgroup.freeze").write_text(str(int(frozen)))
 
 
+def wait_until_frozen(name: str, seconds: float) -> None:
+    """Wait until the processes of a frozen cgroup have finished their system calls, or `seconds` have passed."""
+    wait_until(lambda: "frozen 1" in events_file(name).read_text(), seconds, 0.005)
+
+
 def is_frozen(name: str) -> bool:
     """Return whether the cgroup is frozen."""
     try:

@@ -110,11 +110,14 @@ def _unlink(folder: int, name: str) -> None:
 
 
 def write_by_id_links(folder: Path, volumes: Iterable[AttachedVolume]) -> None:
-    """Rewrite the by-id symlinks for these volumes in the directory that the host sees as /dev/disk."""
+    """Update the by-id symlinks in the directory that the host sees as /dev/disk. Those that stay are not touched."""
     names = folder / "by-id"
     names.mkdir(parents=True, exist_ok=True)
     wanted = {volume.serial: f"../../{volume.name}" for volume in volumes}
     for link in names.iterdir():
-        link.unlink()
+        if link.is_symlink() and wanted.get(link.name) == str(link.readlink()):
+            del wanted[link.name]
+        else:
+            link.unlink()
     for name, target in wanted.items():
         (names / name).symlink_to(target)

@@ -1,4 +1,4 @@
-"""One lab host: a systemd-nspawn container on an overlay of its base image, or QEMU if that image has a kernel.
+"""One lab host: a systemd-nspawn container on an overlay of its base image, or QEMU if it has a boot disk.
 
 It runs while its cgroup has processes.
 """
@@ -6,15 +6,19 @@ It runs while its cgroup has processes.
 from __future__ import annotations
 
 import contextlib
+import fcntl
+import math
 import os
 import shutil
 import signal
 import subprocess
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from govcloud.errors import OutsideFailed, WrongUsage
+from govcloud.polling import poll
 from govcloud.text import Text
 from lab.commands import COMMAND_TIMEOUT_S, run_command
 from lab.hosts import cgroups, disk_faults, disks, image_setup, nics, qemu
@@ -24,6 +28,8 @@ from lab.hosts.spec import AttachedVolume, MachineSpec, NicSpec, read_spec
 from lab.namespaces import NETNS, ensure_namespace, namespace_exists
 
 BOOT_TIMEOUT_S = 10.0
+FREEZE_TIMEOUT_S = 5.0
+POWER_OFF_RETRY_S = 10.0
 CONSOLE_MAX_BYTES = 256 * 1024
 POWER_OFF_SIGNAL = signal.SIGRTMIN + 4  # systemd's signal for a clean power-off
 # Joins the cgroups and runs the argv stored in a file, again after each reboot (exit code 133).
@@ -97,7 +103,7 @@ class LabMachine:
 
     @property
     def is_virtual(self) -> bool:
-        return self.known and Path(self.spec.base, DISK_NAME).exists()
+        return self.known and (not (base := self.spec.base) or Path(base, DISK_NAME).exists())
 
     def save(self, spec: MachineSpec) -> None:
         """Save the host's specification to its directory atomically."""
@@ -150,6 +156,7 @@ class LabMachine:
         nics.plug_nics(self.namespace, self.edge, spec.cards, is_virtual=self.is_virtual)
         cgroups.remove(self.group, itself=False)  # child cgroups left by a killed host would block the boot
         cgroups.create(self.group, spec.memory_mb + (qemu.OVERHEAD_MB if self.is_virtual else 0))
+        cgroups.freeze(self.group, frozen=False)  # the host may have been killed while it was paused
         self._write_argv(spec)
         self._start()
 
@@ -239,14 +246,15 @@ class LabMachine:
 
     def stop(self, grace: float = 0.0) -> None:
         """Stop the host: allow `grace` seconds for a clean shutdown, then kill it. This ends its disk faults."""
-        init = self.init_pid()
-        if grace and init:
-            with contextlib.suppress(OSError):  # it has just ended
+        end = time.monotonic() + grace
+        # The request is repeated, as by Nova's libvirt driver, because a guest that is still booting misses it.
+        while (left := end - time.monotonic()) > 0 and (init := self.init_pid()):
+            with contextlib.suppress(OSError, OutsideFailed):  # it has just ended
                 if self.is_virtual:
                     qemu.send_command(self.folder, "system_powerdown", {})
                 else:
                     os.kill(init, POWER_OFF_SIGNAL)
-            cgroups.wait_until_empty(self.group, grace)
+            cgroups.wait_until_empty(self.group, min(left, POWER_OFF_RETRY_S))
         nics.set_nics_down(self.namespace)  # before the kill: a host that loses power does not close its connections
         # A process that waits for a stalled disk cannot die. It is signalled first, so that it does no further work.
         cgroups.kill(self.group, 0.0)
@@ -258,6 +266,39 @@ class LabMachine:
                 where=self.uuid,
             )
         self._reset_failed_disk()
+
+    def is_paused(self) -> bool:
+        with self._lock_freezer():
+            return cgroups.is_frozen(self.group)
+
+    def set_paused(self, *, paused: bool) -> None:
+        with self._lock_freezer():
+            if self.running():
+                cgroups.freeze(self.group, frozen=paused)
+
+    @contextlib.contextmanager
+    def hold_still(self) -> Iterator[None]:
+        """Freeze the host during the block. A paused host stays paused, and Nova never sees this as a pause."""
+        with contextlib.ExitStack() as stack:
+            if self.running():
+                stack.enter_context(self._lock_freezer())
+                stack.callback(cgroups.freeze, self.group, frozen=cgroups.is_frozen(self.group))
+                cgroups.freeze(self.group, frozen=True)
+                cgroups.wait_until_frozen(self.group, FREEZE_TIMEOUT_S)
+            yield
+
+    @contextlib.contextmanager
+    def _lock_freezer(self) -> Iterator[None]:
+        """Exclude other threads and processes. It polls, because a blocking call would stop all of Cinder's threads."""
+        descriptor = os.open(self.folder, os.O_RDONLY)
+        try:
+            for _ in poll(math.inf, 0.02):
+                with contextlib.suppress(BlockingIOError):
+                    fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    break
+            yield
+        finally:
+            os.close(descriptor)
 
     def _reset_failed_disk(self) -> None:
         """Make the next boot mount a failed root disk again. A volume is unmounted when its host stops."""

@@ -57,11 +57,12 @@ def _connect_tap(host: str, device: str, have: set[str]) -> None:
     missing = [
         f"link add {bridge} type bridge forward_delay 0",
         f"address add {DHCP_SERVER} dev {bridge}",
-        f"link set {device} address {UNUSED_MAC} master {bridge}",
         f"tuntap add {tap} mode tap",
         f"link set {tap} master {bridge}",
     ]
-    run_ip_batch(host, [*(() if tap in have else missing), *(f"link set {one} up" for one in (bridge, device, tap))])
+    lines = [] if tap in have else missing  # the bridge and the tap outlive a detached port, but the veth does not
+    lines.append(f"link set {device} address {UNUSED_MAC} master {bridge}")
+    run_ip_batch(host, [*lines, *(f"link set {one} up" for one in (bridge, device, tap))])
 
 
 def set_nics_down(host: str) -> None:

@@ -13,6 +13,7 @@ from lab.hosts.spec import MachineSpec, NicSpec
 
 NOCLOUD_SEED_DIR = Path("var/lib/cloud/seed/nocloud")
 CLOUD_INIT_DISABLED = Path("etc/cloud/cloud-init.disabled")
+ANY_ADDRESS = "0.0.0.0"  # noqa: S104 - the destination of a default route
 
 
 def seed_host(root: Path, spec: MachineSpec, user: str) -> None:
@@ -51,11 +52,12 @@ def write_config_drive(file: Path, spec: MachineSpec) -> None:
     run_command("genisoimage", "-quiet", "-rock", "-volid", "config-2", "-output", file, file.with_suffix(""))
 
 
-def _describe_addressing(nic: NicSpec) -> dict[str, str]:
-    if nic.gateway:
+def _describe_addressing(nic: NicSpec) -> dict[str, object]:
+    if nic.has_dhcp:
         return {"type": "ipv4_dhcp"}
     address = IPv4Interface(nic.addresses[0])
-    return {"type": "ipv4", "ip_address": str(address.ip), "netmask": str(address.netmask)}
+    routes = [{"network": ANY_ADDRESS, "netmask": ANY_ADDRESS, "gateway": nic.gateway}] if nic.gateway else []
+    return {"type": "ipv4", "ip_address": str(address.ip), "netmask": str(address.netmask), "routes": routes}
 
 
 def _authorise_key(root: Path, key: str, user: str) -> None:

@@ -27,6 +27,7 @@ class NicSpec:
     addresses: tuple[str, ...]
     routes: tuple[str, ...]
     nameservers: tuple[str, ...] = ()
+    has_dhcp: bool = False
 
     @property
     def tap(self) -> str:
@@ -62,7 +63,10 @@ class AttachedVolume:
 
 @dataclass(frozen=True)
 class MachineSpec:
-    """Everything needed to boot a lab host; `user_data` is base64-encoded, as Nova stores it."""
+    """Everything needed to boot a lab host; `user_data` is base64-encoded, as Nova stores it.
+
+    `base` is the directory of its image. Without one, the host boots from its first volume.
+    """
 
     uuid: str
     name: str
@@ -76,6 +80,7 @@ class MachineSpec:
     disk_gb: int = DEFAULT_DISK_GB
     cdrom_bus: str = DEFAULT_CDROM_BUS
     vcpus: int = 1
+    has_guest_agent: bool = False
 
     @property
     def address(self) -> str:
@@ -122,6 +127,7 @@ def read_nic(index: int, vif: Mapping[str, Any]) -> NicSpec:
         addresses=tuple(str(IPv4Interface(address)) for address in addresses),
         routes=tuple(routes),
         nameservers=tuple(nameservers),
+        has_dhcp=any((subnet.get("meta") or {}).get("enable_dhcp") for subnet in network["subnets"][:1]),
     )
 
 

@@ -258,6 +258,8 @@ def _cinder(site: LabSite, venv: Path, password: str) -> Sections:
             "volume_driver": "govlab.volumes.SparseFileDriver",
             "volume_backend_name": "govlab",
             "govlab_folder": f"{site.state}/volumes",
+            "govlab_site_folder": site.folder,
+            "govlab_namespace": site.namespace,
             "govlab_capacity_gb": site.capacity.disk_tb * 1024,
         },
         "database": database_options(site, "cinder"),

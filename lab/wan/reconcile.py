@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -147,6 +147,19 @@ def read_announced_prefixes(wiring: Wiring, node: str) -> list[str]:
     return found
 
 
+def choose_prefix_owners(path: Path, announced: Mapping[str, Sequence[str]]) -> dict[str, str]:
+    """Return, for each prefix, the site that was the last to start announcing it. The file `path` keeps that order.
+
+    This stands for the network team, which moves a subnet's route after a failover, and back after a failback.
+    """
+    current = [(prefix, site) for site, prefixes in announced.items() for prefix in prefixes]
+    known = dict.fromkeys((prefix, site) for prefix, site in (json.loads(path.read_text()) if path.exists() else ()))
+    present = set(current)
+    ordered = [pair for pair in known | dict.fromkeys(current) if pair in present]
+    write_private(path, json.dumps(ordered))
+    return dict(ordered)
+
+
 def _update_routes(wiring: Wiring, faults: Sequence[NetworkFault]) -> None:
     hosts = {name: read_announced_prefixes(wiring, name) for name in wiring.nodes}
     active_links = []
@@ -154,8 +167,9 @@ def _update_routes(wiring: Wiring, faults: Sequence[NetworkFault]) -> None:
         state = compute_link_state(link, faults)
         if not state.cut:
             active_links.append(ActiveLink(link.name, link.ends, state.latency_ms, link.transit))
+    owners = choose_prefix_owners(wiring.run / "announcements.json", hosts)
     routes = compute_routes(
-        active_links, {name: (*node.static_prefixes, *hosts[name]) for name, node in wiring.nodes.items()}
+        active_links, {name: (*node.static_prefixes, *hosts[name]) for name, node in wiring.nodes.items()}, owners
     )
     for name, node in wiring.nodes.items():
         if namespace_exists(node.edge):
@@ -165,7 +179,7 @@ def _update_routes(wiring: Wiring, faults: Sequence[NetworkFault]) -> None:
                 for r in routes[name]
             ]
             kernel.sync_routes(node.edge, kernel.WAN_PROTO, wanted, kernel.read_routes(node.edge, kernel.WAN_PROTO))
-    _route_operator(wiring, hosts)
+    _route_operator(wiring, {name: [prefix for prefix in hosts[name] if owners[prefix] == name] for name in hosts})
 
 
 def _route_operator(wiring: Wiring, hosts: dict[str, list[str]]) -> None:

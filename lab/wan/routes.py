@@ -38,17 +38,17 @@ class PathCost(NamedTuple):
 
 
 def compute_routes(
-    links: Sequence[ActiveLink], announced: Mapping[str, Collection[str]]
+    links: Sequence[ActiveLink], announced: Mapping[str, Collection[str]], moved: Mapping[str, str] | None = None
 ) -> dict[str, tuple[WanRoute, ...]]:
     """Return each site's routes to the prefixes that the other sites announce.
 
     A site's own packets take the fastest path: either one link of any kind, or several transit links. Forwarded packets
     continue only over transit links, even if the site has a faster private link, so every hop gets closer to the
-    destination and there are no routing loops. A prefix announced by two sites is routed to the first, and a site never
-    forwards a prefix that it announces itself.
+    destination and there are no routing loops. A prefix announced by two sites is routed to its site in `moved`, or
+    else to the first, and a site never forwards a prefix that it announces itself.
     """
     costs = {site: _transit_costs(links, site) for site in announced}
-    owners: dict[str, str] = {}
+    owners = dict(moved or {})
     for site, prefixes in announced.items():
         for prefix in prefixes:
             owners.setdefault(prefix, site)

@@ -79,3 +79,14 @@ def test_plan_two_routers_with_one_subnet_announces_the_first() -> None:
 
     assert made.routes == {"10.96.1.0/26": "10.97.1.5" if first == neutron.id("router") else "10.97.1.6"}
     assert len(made.routers) == 2
+
+
+def test_plan_ignores_an_unrouted_copy_of_a_subnet() -> None:
+    """A test boot has its source's address, and must not attract the source's traffic."""
+    neutron = small_site()
+    neutron.network("copy", "10.96.1.0/26")
+    neutron.port("twin", "copy", "10.96.1.2", "compute:nova", "server-9", "web")
+
+    assert plan(neutron, "twin").announced == ()
+    assert plan(neutron, "h1", "twin").routes == plan(neutron, "h1").routes
+    assert plan(neutron, "h1", "twin").bridges[bridge_name(neutron.id("copy"))] == ()

@@ -96,3 +96,10 @@ def test_read_volumes_skips_what_is_not_connected() -> None:
 def test_volume_serial_matches_a_real_vm() -> None:
     """As in production, the name is virtio and the first twenty characters of the volume ID."""
     assert SPEC.volumes[0].serial == "virtio-7ab9cf2c-f3eb-46fc-b"
+
+
+def test_nic_has_dhcp_only_if_its_subnet_does() -> None:
+    subnet = {**SUBNET, "gateway": None, "meta": {"enable_dhcp": True}}
+
+    assert read_nic(0, {**VIF, "network": {**VIF["network"], "subnets": [subnet]}}).has_dhcp
+    assert not read_nic(0, VIF).has_dhcp

@@ -47,3 +47,11 @@ def test_completed_reconcile_records_the_requested_faults(wiring: Wiring, asked:
     for _ in range(2):
         reconcile.reconcile_wan(wiring, faults=asked)
         assert reconcile.read_faults(wiring.run) == asked
+
+
+def test_prefix_goes_to_the_site_that_announced_it_last(tmp_path: Path) -> None:
+    """A failover moves the route although the first site still announces it, and a failback moves it back."""
+    rounds = (("a", "a"), ("ab", "b"), ("ab", "b"), ("b", "b"), ("ab", "a"), ("b", "b"), ("", None))
+    for sites, owner in rounds:
+        announced = {site: ["10.9.0.0/24"] if site in sites else [] for site in "ab"}
+        assert reconcile.choose_prefix_owners(tmp_path / "order.json", announced).get("10.9.0.0/24") == owner

@@ -87,6 +87,14 @@ def test_overlapping_prefix_is_routed_to_the_first_site() -> None:
     assert WanRoute("own", "10.9.0.0/24", "left") in routes["c"]
 
 
+def test_moved_prefix_is_routed_to_its_new_site() -> None:
+    announced = {site: ("10.9.0.0/24",) if site in "ab" else () for site in SITES}
+    routes = compute_routes([DIRECT_ONE, *TO_C], announced, {"10.9.0.0/24": "b"})
+
+    assert routes["a"] == ()
+    assert WanRoute("own", "10.9.0.0/24", "right") in routes["c"]
+
+
 ANY_WAYS = st.lists(
     st.builds(
         lambda ends, latency, transit: ((ends[0], ends[1]), float(latency), transit),

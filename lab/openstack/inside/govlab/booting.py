@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +13,8 @@ from govlab import rooms
 rooms.make_packages_importable()
 
 from nova import conf, exception, objects
-from nova.compute import power_state, vm_states
+from nova.compute import power_state, task_states, vm_states
+from nova.image import glance
 from nova.virt import event, hardware
 
 from govcloud.errors import GovcloudError
@@ -20,12 +22,15 @@ from govlab.bases import BaseImageCache, BaseImageUnavailable
 from govlab.border import EdgeRouterClient
 from govlab.hosts import DeclaredCapacityDriver
 from govlab.watch import HostStopWatcher
-from lab.hosts import cgroups, disks
+from lab.hosts import cgroups, disks, qemu
+from lab.hosts.disk_copies import export_root_disk
 from lab.hosts.machine import LabMachine
 from lab.hosts.spec import DEFAULT_CDROM_BUS, DEFAULT_DISK_GB, MachineSpec, read_nic, read_volume, read_volumes
 from lab.power_state import INTERRUPTED_MARKER
 
 MARK = "govcloud_service"
+IMAGE_MARK = "image_govlab_boot"
+"""The servers of an image with the property `govlab_boot` boot in every boot mode."""
 CONSOLE_BYTES = 100 * 1024
 REBOOT_GRACE_S = 20
 BASES = BaseImageCache()
@@ -33,7 +38,7 @@ EDGE_ROUTER = EdgeRouterClient()
 
 
 class HostFailed(exception.NovaException):
-    """The container of a server could not be started."""
+    """A server's host could not be started, or cannot do what was requested."""
 
     msg_fmt = "%(reason)s"
 
@@ -65,8 +70,10 @@ class BootingHost(DeclaredCapacityDriver):
         return LabMachine(conf.CONF.govlab.namespace, Path(conf.CONF.govlab.folder) / server.uuid)
 
     def _should_boot(self, server: objects.Instance) -> bool:
-        """Return whether the server has a container or should get one."""
-        return self._machine(server).known or conf.CONF.govlab.boot == "all" or MARK in server.metadata
+        """Return whether the server has a host or should get one. A server without an image boots from a volume."""
+        if self._machine(server).known or not server.image_ref:
+            return True
+        return conf.CONF.govlab.boot == "all" or MARK in server.metadata
 
     def _watch_host(self, uuid: str) -> None:
         name = f"{conf.CONF.govlab.namespace}/{uuid}"
@@ -83,7 +90,7 @@ class BootingHost(DeclaredCapacityDriver):
 
     def spawn(self, context: Any, instance: objects.Instance, *args: Any, power_on: bool = True, **kwargs: Any) -> None:
         super().spawn(context, instance, *args, power_on=power_on, **kwargs)
-        if power_on and self._should_boot(instance):
+        if power_on and (self._should_boot(instance) or IMAGE_MARK in instance.system_metadata):
             try:
                 self._start(instance, kwargs.get("network_info"), kwargs.get("block_device_info"))
             except HostFailed as failed:
@@ -106,7 +113,7 @@ class BootingHost(DeclaredCapacityDriver):
         return MachineSpec(
             uuid=server.uuid,
             name=server.hostname,
-            base=str(BASES.find(server.image_ref)),
+            base=str(BASES.find(server.image_ref)) if server.image_ref else "",
             memory_mb=server.flavor.memory_mb,
             vcpus=server.flavor.vcpus,
             key=server.key_data,
@@ -116,6 +123,7 @@ class BootingHost(DeclaredCapacityDriver):
             volumes=read_volumes(block_device_info),
             disk_gb=server.flavor.root_gb or DEFAULT_DISK_GB,
             cdrom_bus=server.system_metadata.get("image_hw_cdrom_bus", DEFAULT_CDROM_BUS),
+            has_guest_agent=server.image_meta.properties.get("hw_qemu_guest_agent", False),
         )
 
     def power_on(self, context: Any, instance: objects.Instance, network_info: Any, *args: Any, **kwargs: Any) -> None:
@@ -155,9 +163,7 @@ class BootingHost(DeclaredCapacityDriver):
             return found
         if not machine.running():
             return hardware.InstanceInfo(state=power_state.SHUTDOWN)
-        return hardware.InstanceInfo(
-            state=power_state.PAUSED if cgroups.is_frozen(machine.group) else power_state.RUNNING
-        )
+        return hardware.InstanceInfo(state=power_state.PAUSED if machine.is_paused() else power_state.RUNNING)
 
     def get_instance_diagnostics(self, instance: objects.Instance) -> objects.Diagnostics:
         """Report the container's real CPU time. A server that is not booted has no CPU counters."""
@@ -183,8 +189,40 @@ class BootingHost(DeclaredCapacityDriver):
 
     def _freeze(self, server: objects.Instance, *, frozen: bool) -> None:
         machine = self._machine(server)
-        if machine.running():
-            cgroups.freeze(machine.group, frozen=frozen)
+        if machine.known:
+            machine.set_paused(paused=frozen)
+
+    def quiesce(self, context: Any, instance: objects.Instance, image_meta: Any) -> None:
+        self._freeze_file_systems(instance, frozen=True)
+
+    def unquiesce(self, context: Any, instance: objects.Instance, image_meta: Any) -> None:
+        self._freeze_file_systems(instance, frozen=False)
+
+    def _freeze_file_systems(self, server: objects.Instance, *, frozen: bool) -> None:
+        machine = self._machine(server)
+        if not machine.is_virtual:
+            raise exception.InstanceQuiesceNotSupported(instance_id=server.uuid)
+        if not machine.spec.has_guest_agent:
+            raise exception.QemuGuestAgentNotEnabled
+        try:
+            qemu.freeze_file_systems(machine.folder, frozen=frozen)
+        except (GovcloudError, OSError) as error:
+            raise exception.InternalError(f"the guest agent failed: {error}") from error
+
+    def snapshot(self, context: Any, instance: objects.Instance, image_id: str, update_task_state: Any) -> None:
+        """Upload a virtual machine's root disk. For any other server, Nova deletes the image that it has prepared."""
+        machine = self._machine(instance)
+        if not machine.is_virtual:
+            if instance.task_state == task_states.SHELVING:  # such a server returns with a new disk
+                super().snapshot(context, instance, image_id, update_task_state)
+                return
+            raise HostFailed(reason="the lab can make an image only of a server that runs as a virtual machine")
+        update_task_state(task_state=task_states.IMAGE_PENDING_UPLOAD)
+        with tempfile.TemporaryDirectory(dir=machine.folder) as folder:
+            export_root_disk(machine, file := Path(folder, "image.qcow2"))
+            update_task_state(task_state=task_states.IMAGE_UPLOADING, expected_state=task_states.IMAGE_PENDING_UPLOAD)
+            with file.open("rb") as data:
+                glance.API().update(context, image_id, {"disk_format": "qcow2", "container_format": "bare"}, data)
 
     def attach_volume(
         self,
@@ -228,6 +266,7 @@ class BootingHost(DeclaredCapacityDriver):
         machine = self._machine(instance)
         if machine.known:
             machine.detach_nic(vif["id"])
+            EDGE_ROUTER.request_resync()
 
     def get_console_output(self, context: Any, instance: objects.Instance) -> bytes:
         machine = self._machine(instance)

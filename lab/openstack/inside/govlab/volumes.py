@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 from typing import Any
 
@@ -10,8 +9,17 @@ from cinder import interface
 from cinder.volume import configuration, driver
 from oslo_config import cfg
 
+from govlab import rooms
+
+rooms.make_packages_importable()
+
+from lab.hosts.disk_copies import copy_volume, unpack_image
+from lab.hosts.lookup import list_machines
+
 OPTIONS = [
     cfg.StrOpt("govlab_folder", help="the directory of the volume files"),
+    cfg.StrOpt("govlab_site_folder", help="the directory of the site, which holds its hosts"),
+    cfg.StrOpt("govlab_namespace", help="the site's network namespace; also the prefix of its hosts' cgroups"),
     cfg.IntOpt("govlab_capacity_gb", help="declared size of the pool in GiB"),
 ]
 cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
@@ -65,20 +73,21 @@ class SparseFileDriver(driver.VolumeDriver):
         self._file(volume).unlink(missing_ok=True)
 
     def create_snapshot(self, snapshot: Any) -> None:
-        shutil.copyfile(self._folder / snapshot.volume_id, self._file(snapshot))
+        self._copy(snapshot.volume_id, snapshot, snapshot.volume_size)
 
     def delete_snapshot(self, snapshot: Any) -> None:
         self._file(snapshot).unlink(missing_ok=True)
 
     def create_volume_from_snapshot(self, volume: Any, snapshot: Any) -> None:
-        self._copy(snapshot, volume)
+        self._copy(snapshot.id, volume, volume.size)
 
     def create_cloned_volume(self, volume: Any, src_vref: Any) -> None:
-        self._copy(src_vref, volume)
+        self._copy(src_vref.id, volume, volume.size)
 
-    def _copy(self, source: Any, volume: Any) -> None:
-        shutil.copyfile(self._file(source), self._file(volume))
-        self._resize_file(self._file(volume), volume.size)
+    def _copy(self, source_id: str, target: Any, gib: int) -> None:
+        machines = list_machines(self.configuration.govlab_namespace, Path(self.configuration.govlab_site_folder))
+        copy_volume(self._folder / source_id, self._file(target), machines)
+        self._resize_file(self._file(target), gib)
 
     def extend_volume(self, volume: Any, new_size: int) -> None:
         self._resize_file(self._file(volume), new_size)
@@ -91,10 +100,9 @@ class SparseFileDriver(driver.VolumeDriver):
         image_meta: dict[str, Any],
         image_service: Any,
     ) -> tuple[dict[str, Any], bool]:
-        """Write a Glance image directly into the volume's file, which needs neither qemu-img nor a root helper."""
+        """Write a Glance image directly into the volume's file, which needs no root helper."""
         del image_location
-        with self._file(volume).open("wb") as file:
-            image_service.download(context, image_meta["id"], file)
+        unpack_image(image_service.download(context, image_meta["id"]), image_meta["disk_format"], self._file(volume))
         self._resize_file(self._file(volume), volume.size)
         return {}, True
 
