@@ -22,7 +22,6 @@ from typing import Any, Self
 
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from playbooks.host.disks.calls import BUSY, PORTS, HoldLease, Lease
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid
 from govcloud.parallel import NoAnswer
@@ -40,6 +39,7 @@ from playbooks.controller.calls import CallFailed
 from playbooks.controller.connections import HostConnections
 from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.readiness import check_readiness
+from playbooks.host.disks.calls import BUSY, PORTS, HoldLease, Lease
 from stacks.encryption import open_secrets
 from stacks.isolated_network.api import GLANCE, NEUTRON, NOVA, SiteApi, connect_to_site, list_collection
 from stacks.isolated_network.build import BUILD_TIMEOUT_S

@@ -10,8 +10,6 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import Any
 
-from playbooks.host.disks.calls import ApplyDiff, Copied, Disk, Lease, ReceiveDisk, RequireLease, SendDisk, Tls
-
 from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
 from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
@@ -20,6 +18,7 @@ from inventories.protected_servers import ProtectedServer
 from operations.protection import rbd
 from operations.protection.movers import Mover, MoverFleet
 from playbooks.controller.calls import ProgressCallback
+from playbooks.host.disks.calls import ApplyDiff, Copied, Disk, Lease, ReceiveDisk, RequireLease, SendDisk, Tls
 from stacks.isolated_network.api import CINDER, NOVA, SiteApi
 from stacks.recovery_points.capture import capture_disks
 from stacks.recovery_points.catalogue import (

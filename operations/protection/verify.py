@@ -5,8 +5,6 @@ from __future__ import annotations
 from contextlib import ExitStack
 from typing import Any
 
-from playbooks.host.disks.calls import Disk, HashDisk
-
 from govcloud.errors import AnswerNo
 from govcloud.text import Text
 from govcloud.times import format_time
@@ -14,6 +12,7 @@ from inventories.protected_servers import ProtectedServer
 from operations.protection.movers import Mover, MoverFleet
 from operations.protection.replicate import GIB
 from playbooks.controller.calls import ProgressCallback
+from playbooks.host.disks.calls import Disk, HashDisk
 from stacks.recovery_points.catalogue import RecoveryPoint, find_point, list_points, open_points, write_note
 from stacks.recovery_points.storage import OwnStorage, attach_volume, build_storage_name, delete_volume
 
