@@ -5,7 +5,7 @@ The ledger is the file that records earlier address assignments, so that they st
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network
 
@@ -130,8 +130,12 @@ class AddressPlan:
         return IPv4Network((int(block.network_address) + (slot << (32 - prefix)), prefix))
 
 
-def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> AddressPlan:
+def plan_addresses(
+    cloud: Cloud, ledger: AddressLedger | None = None, in_use: Collection[IPv4Network] = ()
+) -> AddressPlan:
     """Return the cloud's address plan, keeping the earlier address assignments recorded in `ledger`.
+
+    New assignments avoid the ranges `in_use`.
 
     Raises TopologyInvalid if the zones are too small or the recorded assignments conflict.
     """
@@ -146,7 +150,9 @@ def plan_addresses(cloud: Cloud, ledger: AddressLedger | None = None) -> Address
         if external.cidr or external.network
     }
     return AddressPlan(
-        replace(assign_numbers(cloud, previous), servers=_assign_server_slots(cloud, previous)), cloud.zones, given
+        replace(assign_numbers(cloud, previous, in_use), servers=_assign_server_slots(cloud, previous)),
+        cloud.zones,
+        given,
     )
 
 

@@ -12,6 +12,7 @@ from govcloud.text import Text
 from topology.addressing import addresses, ledger_text
 from topology.addressing.ledger_text import LedgerPositions
 from topology.addressing.slots import AddressLedger
+from topology.derived.estate import read_estate
 from topology.language.read_once import read_once, reread
 from topology.model import Cloud
 
@@ -32,8 +33,11 @@ def load_address_plan(cloud: Cloud, topology: Path) -> addresses.AddressPlan:
     Errors in those assignments are reported with their line in the ledger file.
     """
     ledger, places = _load(ledger_path(topology))
+    # A deployed cloud has all its numbers, so a damaged estate file cannot stop its recovery.
+    is_numbered = cloud.sites.keys() <= ledger.sites.keys() and cloud.departments.keys() <= ledger.departments.keys()
+    estates = () if is_numbered else read_estate(topology).values()
     try:
-        return addresses.plan_addresses(cloud, ledger)
+        return addresses.plan_addresses(cloud, ledger, {one.cidr for site in estates for one in site.subnets.values()})
     except TopologyInvalid as invalid:
         moved = [replace(finding, place=places.get(finding.path, finding.place)) for finding in invalid.findings]
         raise TopologyInvalid(moved) from None

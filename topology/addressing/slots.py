@@ -10,6 +10,7 @@ from bisect import bisect_left
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
+from ipaddress import IPv4Network
 from itertools import combinations
 
 from govcloud.text import Text
@@ -58,33 +59,48 @@ def count_slots(cloud: Cloud) -> int:
     return min((_count_zone_slots(zone) for zone in cloud.zones.values() if zone.kind == "tenant"), default=0)
 
 
-def assign_numbers(cloud: Cloud, ledger: AddressLedger) -> AddressLedger:
+def assign_numbers(cloud: Cloud, ledger: AddressLedger, in_use: Collection[IPv4Network] = ()) -> AddressLedger:
     """Return the address assignments with a number for every site and department.
 
     Call this only if `find_allocation_errors` found no errors.
 
     Existing names keep their number, returning names get theirs back, and new names get a free one chosen by their
-    hash. A retired number is reused only when no other is free.
+    hash. A number whose addresses overlap a range `in_use` is taken only when no other is free, and a retired one last.
     """
-    slots = range(ZONE_SLOT + 1, count_slots(cloud))
-    sites, away = _assign_section(cloud.sites, ledger.sites, ledger.retired_sites, SITE_BLOCKS)
-    departments, left = _assign_section(cloud.departments, ledger.departments, ledger.retired_departments, slots)
+    slots, occupied = range(ZONE_SLOT + 1, count_slots(cloud)), set(_locate_ranges(cloud, in_use))
+    blocks = {block for block, _ in occupied}
+    sites, away = _assign_section(cloud.sites, ledger.sites, ledger.retired_sites, SITE_BLOCKS, blocks)
+    avoided = {slot for block, slot in occupied if block in sites.values()}
+    departments, left = _assign_section(
+        cloud.departments, ledger.departments, ledger.retired_departments, slots, avoided
+    )
     return AddressLedger(sites, departments, away, left)
 
 
+def _locate_ranges(cloud: Cloud, ranges: Collection[IPv4Network]) -> Iterator[tuple[int, int]]:
+    """Yield the site block and the slot of each subnet of a tenant zone that one of the ranges overlaps."""
+    for zone in (zone for zone in cloud.zones.values() if zone.kind == "tenant"):
+        for shared in (
+            max(one, zone.addresses, key=lambda net: net.prefixlen) for one in ranges if one.overlaps(zone.addresses)
+        ):
+            first, last = ((int(shared[end]) - int(zone.addresses[0])) >> (32 - zone.subnet_prefix) for end in (0, -1))
+            yield from (divmod(index, _count_zone_slots(zone)) for index in range(first, last + 1))
+
+
 def _assign_section(
-    names: Collection[str], held: Mapping[str, int], retired: Mapping[str, int], numbers: range
+    names: Collection[str], held: Mapping[str, int], retired: Mapping[str, int], numbers: range, avoided: set[int]
 ) -> tuple[dict[str, int], dict[str, int]]:
     away = {**retired, **{name: number for name, number in held.items() if name not in names}}
     assigned = {name: held[name] for name in sorted(names) if name in held}
     for name in sorted(set(names) - set(assigned)):
         if away.get(name, -1) in numbers:
             assigned[name] = away.pop(name)
-    free = sorted(set(numbers) - set(assigned.values()) - set(away.values()))
+    unassigned = set(numbers) - set(assigned.values()) - set(away.values())
+    free, overlapping = sorted(unassigned - avoided), sorted(unassigned & avoided)
     owners = {number: name for name, number in away.items() if number in numbers}
     spare = sorted(owners)
     for name in sorted(set(names) - set(assigned)):
-        assigned[name] = _take_free_number(name, numbers, free or spare)
+        assigned[name] = _take_free_number(name, numbers, free or overlapping or spare)
         away.pop(owners.get(assigned[name], ""), None)
         away.pop(name, None)
     return assigned, away

@@ -100,7 +100,7 @@ def add_application(path: Path, request: NewApplication) -> AdditionResult:
         InputInvalid, WrongUsage: the request or the application's folder is invalid.
     """
     folder = path if path.is_dir() else path.parent
-    with _hold_folder_lock(folder):
+    with hold_folder_lock(folder):
         sources = read_sources(path)
         before = parse_sources(path, sources)
         cloud = cloud_of(before)
@@ -120,8 +120,8 @@ def add_application(path: Path, request: NewApplication) -> AdditionResult:
 
 
 @contextmanager
-def _hold_folder_lock(folder: Path) -> Iterator[None]:
-    """Lock the topology's folder, so that concurrent `govcloud app add` commands do not overwrite each other."""
+def hold_folder_lock(folder: Path) -> Iterator[None]:
+    """Lock the topology's folder, so that two commands that edit it do not overwrite each other."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)
@@ -229,7 +229,7 @@ def _require_only_entry_added(
     owner = old["departments"][request.department]
     owner = {**owner, "applications": {**owner.get("applications", {}), request.name: entry}}
     expected = {**old, "departments": {**old["departments"], request.department: owner}}
-    if _drop_empty_values(after.places.data) != _drop_empty_values(expected):
+    if drop_empty_values(after.places.data) != drop_empty_values(expected):
         what = Text(
             "the entry cannot be inserted into this YAML without changing other entries; nothing was changed",
             "无法在不改动其他条目的前提下插入该条目；未做任何更改",
@@ -242,11 +242,11 @@ def _require_only_entry_added(
         raise GateRefused(what, code="topology-edit-unsafe", where=edited.name, fix=fix)
 
 
-def _drop_empty_values(data: Any) -> Any:
+def drop_empty_values(data: Any) -> Any:
     """Return YAML data without its empty keys, which the parser reads as either null or an empty section."""
     if isinstance(data, dict):
-        return {key: _drop_empty_values(value) for key, value in data.items() if value not in (None, {}, [])}
-    return [_drop_empty_values(item) for item in data] if isinstance(data, list) else data
+        return {key: drop_empty_values(value) for key, value in data.items() if value not in (None, {}, [])}
+    return [drop_empty_values(item) for item in data] if isinstance(data, list) else data
 
 
 def _assess_addition(

@@ -9,7 +9,7 @@ import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 import yaml
 
@@ -114,6 +114,35 @@ def insert_entry(text: str, path: Sequence[str | int], value: Any, block_lines: 
         emptied = text[:start] + text[parent.end :]
         return _insert_lines(emptied, start, column, _render_block(keys, value, block_lines, indent))
     return f"{text[:start]}{'' if text[:start].endswith(':') else ':'} {entry}{text[parent.end :]}"
+
+
+class NewEntry(NamedTuple):
+    """The arguments of one `insert_entry`."""
+
+    path: Path
+    value: Any
+    block_lines: Sequence[str] = ()
+
+
+def insert_entries(text: str, entries: Sequence[NewEntry]) -> str:
+    """Return the text as `insert_entry` would leave it, but parse it only once for all entries of block mappings."""
+    while entries:
+        root, others = _compose(text), []
+        blocks: dict[Path, tuple[_Node, list[str]]] = {}
+        for entry in entries:
+            nodes = _follow_path(root, entry.path[:-1])
+            if len(nodes) == len(entry.path) and nodes[-1].is_block_mapping and not any(n.event.anchor for n in nodes):
+                lines = _render_block(entry.path[-1:], entry.value, entry.block_lines, _measure_indent(nodes))
+                blocks.setdefault(entry.path[:-1], (nodes[-1], []))[1].extend(lines)
+            else:
+                others.append(entry)
+        # Going backwards keeps the offsets valid. Of two mappings that end together, the outer one's lines come last.
+        for parent, lines in sorted(blocks.values(), key=lambda block: (-block[0].end, block[0].start)):
+            text = _insert_lines(text, parent.end, parent.children[0].event.start_mark.column, lines)
+        if others:  # this may create the parent of the remaining ones
+            text = insert_entry(text, *others[0])
+        entries = others[1:]
+    return text
 
 
 def _nest(keys: Sequence[str | int], value: Any) -> Any:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from topology.editing.yaml_text import insert_entry, render_flow
+from topology.editing.yaml_text import NewEntry, insert_entries, insert_entry, render_flow
 from topology.language.source import TopologyFile
 from topology.language.yaml_parser import parse_yaml
 
@@ -62,3 +62,13 @@ def test_flow_text_is_read_back_unchanged() -> None:
     document = parse_yaml(TopologyFile(Path("x"), "x", render_flow(data).encode()))
 
     assert (document.data, document.findings) == (data, ())
+
+
+@pytest.mark.parametrize("text", [before for before, _ in CASES])
+def test_several_entries_are_inserted_as_if_one_by_one(text: str) -> None:
+    entries = [NewEntry(PATH, 1), NewEntry(("top", "z"), {"k": 2}, ["k: 2"]), NewEntry((*PATH[:-1], "newer"), 3)]
+    expected = text
+    for entry in entries:
+        expected = insert_entry(expected, *entry)
+
+    assert insert_entries(text, entries) == expected
