@@ -37,6 +37,8 @@ class GovcloudError(Exception):
 
     exit_code = 5
     code = "unspecified-error"
+    json_kind = ""
+    """The name in JSON output, if it is not that of the class."""
 
     def __init__(self, what: Text, *, code: str = "", where: str = "", fix: Text = NOTHING) -> None:
         super().__init__(what.en)
@@ -54,7 +56,7 @@ class GovcloudError(Exception):
     def document(self, lang: str) -> dict[str, Any]:
         """Return the error as JSON values, with its texts in `lang`."""
         return {
-            "kind": type(self).__name__,
+            "kind": self.json_kind or type(self).__name__,
             "code": self.code,
             "where": self.where,
             "what": self.what.say(lang),

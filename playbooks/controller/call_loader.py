@@ -32,9 +32,17 @@ class SentModules:
         exec(compile(self._sources[name], name, "exec", dont_inherit=True), vars(module))  # noqa: S102 - see the class
 
 
+def load_call(order: bytes) -> tuple[object, bool]:
+    """Return the call in a line of `encode_call`, and whether it is supervised."""
+    # Only the controller, which is root here, writes this input. What a host writes back is JSON, and is validated.
+    packed, call, is_supervised = pickle.loads(base64.b64decode(order))  # noqa: S301 - as above
+    sources = pickle.loads(zlib.decompress(packed))  # noqa: S301 - as above
+    if not all(name in sys.modules for name in sources):  # a resident call's modules may be loaded already
+        sys.meta_path.insert(0, SentModules(sources))
+    return pickle.loads(call), is_supervised  # noqa: S301 - as above
+
+
 if __name__ == "__main__":
     controller = os.fdopen(os.dup(0), "rb")
-    # Only the controller, which is root here, writes this input. What a host writes back is JSON, and is validated.
-    sources, call, is_supervised = pickle.loads(zlib.decompress(base64.b64decode(controller.readline())))  # noqa: S301 - as above
-    sys.meta_path.insert(0, SentModules(sources))
-    import_module("playbooks.host.calls").answer(pickle.loads(call), controller if is_supervised else None)  # noqa: S301 - as above
+    call, is_supervised = load_call(controller.readline())
+    import_module("playbooks.host.calls").answer(call, controller if is_supervised else None)

@@ -45,7 +45,7 @@ Message = tuple[str, Any]
 class CallFailed(OutsideFailed):
     """A host reported that a call failed. `cause` and `detail` are those of its `Failed`, unfiltered."""
 
-    code = "host-command-failed"
+    json_kind, code = OutsideFailed.__name__, "host-command-failed"
 
     def __init__(self, host: str, cause: str, detail: str) -> None:
         self.cause, self.detail = cause, detail
@@ -56,7 +56,7 @@ class CallFailed(OutsideFailed):
 class OtherRevision(OutsideFailed):
     """A host lacks what this version's calls rely on. The call did not start."""
 
-    code = "host-version-differs"
+    json_kind, code = OutsideFailed.__name__, "host-version-differs"
 
     def __init__(self, host: str) -> None:
         super().__init__(
@@ -73,20 +73,25 @@ class OtherRevision(OutsideFailed):
 
 
 @cache
-def _read_loader() -> str:
+def read_loader() -> str:
     return Path(__file__).with_name("call_loader.py").read_text(encoding="utf-8")
 
 
 def build_call_command(call: Call[Any]) -> list[str]:
     """Return the command with which root starts the process of a call."""
     switch = [] if call.account == "root" else ["runuser", "-u", call.account, "--"]
-    return [*switch, call.interpreter, "-I", "-c", _read_loader()]
+    return [*switch, call.interpreter, "-I", "-c", read_loader()]
 
 
 def encode_call(call: Call[Any], sources: Mapping[str, str], *, is_supervised: bool) -> bytes:
     """Return the first line of the process's input. It is not an argument, because a call can hold secrets."""
-    order = pickle.dumps((dict(sources), pickle.dumps(call, 4), is_supervised), 4)
-    return base64.b64encode(zlib.compress(order, 1)) + b"\n"
+    order = pickle.dumps((_pack_sources(tuple(sources.items())), pickle.dumps(call, 4), is_supervised), 4)
+    return base64.b64encode(order) + b"\n"
+
+
+@cache
+def _pack_sources(sources: tuple[tuple[str, str], ...]) -> bytes:
+    return zlib.compress(pickle.dumps(dict(sources), 4), 1)
 
 
 def decode_reply(host: str, call: Call[Reply], output: str) -> Reply:
@@ -193,7 +198,7 @@ class RunningCall(Generic[Request_co]):
                     raise self._input_failure
                 if kind == "closed":
                     self._received.put(message)
-                    raise NoAnswer(Text(f"{self.host}: {value}", f"{self.host}：{value}"), code="ssh-connection-closed")
+                    raise build_closed_error(self.host, value)
                 return message
             if time.monotonic() > self._heard_at + calls.SILENCE_SECONDS:
                 self.process.kill()
@@ -269,6 +274,10 @@ def start_call(
         finally:
             process.kill()
             process.wait()
+
+
+def build_closed_error(host: str, reason: str) -> NoAnswer:
+    return NoAnswer(Text(f"{host}: {reason}", f"{host}：{reason}"), code="ssh-connection-closed")
 
 
 def build_timeout_error(host: str, seconds: float) -> NoAnswer:

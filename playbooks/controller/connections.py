@@ -27,17 +27,21 @@ from playbooks.controller.calls import (
     Request,
     RunningCall,
     build_call_command,
+    build_closed_error,
     build_timeout_error,
     decode_reply,
     encode_call,
+    read_loader,
     start_call,
 )
 from playbooks.controller.host_package import read_needed_sources
 from playbooks.controller.readiness import ssh_command
-from playbooks.host.calls import Call, Reply
+from playbooks.controller.remote import RESIDENT
+from playbooks.host.calls import Call, Reply, ResidentCall
 
 KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=2", "-o", "ServerAliveCountMax=3")
 """SSH options that close a connection after 6 s of silence. Pending commands then fail, and the next one reconnects."""
+PATIENT_KEEPALIVE_OPTIONS = ("-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3")
 LONG_CALL_OPTIONS = ("-C", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=6")
 """Hours of work must outlast a short outage, and a dump is worth compressing."""
 CALL_TIMEOUT_S = 20.0
@@ -128,7 +132,7 @@ class SshConnection:
         responses: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
         with self._lock:
             if self.ended_s is not None:
-                raise self._build_closed_error()
+                raise build_closed_error(self._host, self._reason)
             self._count += 1
             request_id = self._count
             self._waiting[request_id] = responses
@@ -143,7 +147,7 @@ class SshConnection:
             self._waiting.pop(request_id, None)
             return None
         if response is None:
-            raise self._build_closed_error()
+            raise build_closed_error(self._host, self._reason)
         return response
 
     def _read_responses(self) -> None:
@@ -171,17 +175,16 @@ class SshConnection:
         elif waiting := self._waiting.pop(response["id"], None):
             waiting.put(response)
 
-    def _build_closed_error(self) -> NoAnswer:
-        return NoAnswer(
-            Text(f"{self._host}: {self._reason}", f"{self._host}：{self._reason}"), code="ssh-connection-closed"
-        )
-
 
 class HostConnections:
-    """Runs commands and calls on a cloud's hosts. `targets` maps each host to its address and SSH settings."""
+    """Runs commands and calls on a cloud's hosts. `targets` maps each host to its address and SSH settings.
 
-    def __init__(self, targets: Mapping[str, tuple[str, SshTarget]]) -> None:
-        self._targets = targets
+    A silent host must not delay a failover. With `is_patient`, a connection instead outlasts 15 s of silence, and a
+    command waits for a new login even if the last one failed.
+    """
+
+    def __init__(self, targets: Mapping[str, tuple[str, SshTarget]], *, is_patient: bool = False) -> None:
+        self._targets, self._is_patient = targets, is_patient
         self._lock = Lock()
         self._connections: dict[str, SshConnection] = {}
 
@@ -205,8 +208,9 @@ class HostConnections:
     def call(self, host: str, call: Call[Reply], seconds: float = CALL_TIMEOUT_S) -> Reply:
         """Return the reply to a short call. It is never interrupted: after `seconds`, only the wait for it ends."""
         order = encode_call(call, self._read_sources(call), is_supervised=False)
+        argv = (RESIDENT, read_loader()) if isinstance(call, ResidentCall) else self._build_call_command(call)
         try:
-            output = self.run(host, self._build_call_command(call), seconds, order.decode())
+            output = self.run(host, argv, seconds, order.decode())
         except NoAnswer:
             raise
         except OutsideFailed as error:  # the process was killed, or did not start
@@ -255,25 +259,25 @@ class HostConnections:
             if connection is None or (
                 connection.ended_s is not None and time.monotonic() > connection.ended_s + RECONNECT_DELAY_S
             ):
-                connect_timeout_s = RECONNECT_DELAY_S if connection and not connection.was_established else inf
+                is_doubtful = connection and not connection.was_established and not self._is_patient
+                keepalive = PATIENT_KEEPALIVE_OPTIONS if self._is_patient else KEEPALIVE_OPTIONS
                 connection = self._connections[host] = SshConnection(
-                    host, build_ssh_command(*self._targets[host]), connect_timeout_s
+                    host, build_ssh_command(*self._targets[host], keepalive), RECONNECT_DELAY_S if is_doubtful else inf
                 )
             return connection
 
 
-def connect_hosts(inventory: LoadedInventory) -> HostConnections:
+def connect_hosts(inventory: LoadedInventory, *, is_patient: bool = False) -> HostConnections:
     """Return the connections to an inventory's hosts. Each is made on first use."""
-    return HostConnections(
-        {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.registry.hosts}
-    )
+    targets = {host.name: (host.address, inventory.ssh_targets[host.name]) for host in inventory.registry.hosts}
+    return HostConnections(targets, is_patient=is_patient)
 
 
-def build_ssh_command(address: str, target: SshTarget) -> Sequence[str]:
+def build_ssh_command(address: str, target: SshTarget, keepalive: Sequence[str] = KEEPALIVE_OPTIONS) -> Sequence[str]:
     """Return the ssh command that starts the command server (remote.py) as root on a host."""
     python = " ".join(target.add_sudo("python3"))
-    first, *rest = ssh_command(address, target, f"{python} -I -S -c {quote(read_server_script())}")
-    return (first, *KEEPALIVE_OPTIONS, *rest)
+    first, *rest = ssh_command(address, target, f'{python} -I -S -c {quote(read_server_script())} "$SSH_CONNECTION"')
+    return (first, *keepalive, *rest)
 
 
 @cache

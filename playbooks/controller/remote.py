@@ -1,14 +1,20 @@
-"""The command server at the remote end of an SSH connection. It runs on hosts, so it uses only the standard library."""
+"""The command server at the remote end of an SSH connection. Its argument is $SSH_CONNECTION, which sudo clears.
+
+It also runs on self-managed servers, so it uses only the standard library of Python 3.7.
+"""
 
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 import time
 from threading import Lock, Thread
 from typing import Any
 
+RESIDENT = "(resident)"
+"""In place of a program's name, this asks for a `ResidentCall`. The only argument is the source of call_loader.py."""
 CLEAN_ENVIRONMENT = {
     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
     "HOME": "/root",
@@ -35,6 +41,13 @@ def run_command(argv: list[str], seconds: float, stdin: str = "") -> dict[str, A
     return {"code": process.returncode, "out": out.decode(errors="replace"), "err": err.decode(errors="replace")}
 
 
+def run_resident_call(loader: str, order: str) -> dict[str, Any]:
+    scope: dict[str, Any] = {"__name__": "call_loader"}
+    exec(loader, scope)  # noqa: S102 - the controller may run any command here
+    call, _ = scope["load_call"](order.encode())
+    return {"code": 0, "out": call.answer_in_place(), "err": ""}
+
+
 def serve_requests() -> None:
     """Run the JSON requests on stdin concurrently and print one response line each. Expired requests are not run.
 
@@ -48,9 +61,10 @@ def serve_requests() -> None:
             sys.stdout.flush()
 
     def answer(request: dict[str, Any]) -> None:
-        left = request["until"] - time.monotonic()
+        words, stdin, left = request["words"], request["stdin"], request["until"] - time.monotonic()
         if left > 0:
-            say({"id": request["id"], **run_command(request["words"], left, request.get("stdin", ""))})
+            result = run_resident_call(words[1], stdin) if words[0] == RESIDENT else run_command(words, left, stdin)
+            say({"id": request["id"], **result})
 
     say({"clock": time.monotonic()})
     for line in sys.stdin:
@@ -58,4 +72,5 @@ def serve_requests() -> None:
 
 
 if __name__ == "__main__":
+    os.environ["SSH_CONNECTION"] = "".join(sys.argv[1:])
     serve_requests()

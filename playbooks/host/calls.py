@@ -2,7 +2,7 @@
 
 A call is a frozen dataclass in this package, whose `run` method does the work. The controller sends it together with
 its code, so both ends always agree on its fields, and it works on a host whose installed package is old or damaged.
-Each call has a process of its own.
+Each call has a process of its own, except a `ResidentCall`.
 
 The controller writes `PULSE`, `RESUME`, `END_OF_INPUT`, or the size of a chunk of input followed by that chunk. The
 host writes one JSON object on each line. After a `data` line follow that many bytes of output.
@@ -10,6 +10,7 @@ host writes one JSON object on each line. After a `data` line follow that many b
 
 from __future__ import annotations
 
+import io
 import json
 import math
 import os
@@ -171,6 +172,22 @@ class PausingCall(Call[Reply], Generic[Interim, Reply]):
         channel.pause(interim)
 
 
+class ResidentCall(Call[Reply]):
+    """A short call that is repeated often, and so runs in a thread of the connection's command server.
+
+    That saves the start of Python. The call runs as root, on a host of any revision and with only the standard library.
+    It must not print, fork, or change the state of its process.
+    """
+
+    is_recovery = True
+
+    def answer_in_place(self) -> str:
+        """Return what the call would have written in a process of its own."""
+        output = io.BytesIO()
+        _carry_out(self, Channel(output), None)
+        return output.getvalue().decode()
+
+
 def read_input() -> Iterator[bytes]:
     """Yield the chunks of the controller's input. They end only if the input is complete."""
     return iter(partial(os.read, 0, 1 << 20), b"")
@@ -195,6 +212,11 @@ def answer(call: Call[object], controller: IO[bytes] | None) -> None:
 
     for number in (signal.SIGINT, signal.SIGHUP, signal.SIGTERM):
         signal.signal(number, abort)
+    _carry_out(call, channel, controller)
+    os._exit(0)  # other threads may still be reading
+
+
+def _carry_out(call: Call[Reply], channel: Channel, controller: IO[bytes] | None) -> None:
     message: dict[str, object]
     try:
         if controller:
@@ -214,4 +236,3 @@ def answer(call: Call[object], controller: IO[bytes] | None) -> None:
         message = {"error": [CRASHED, f"{type(error).__name__}: {error} ({where.filename}:{where.lineno})"]}
     channel.end()
     channel.send(message)
-    os._exit(0)  # other threads may still be reading

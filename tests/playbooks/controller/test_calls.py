@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from importlib import import_module
 from itertools import repeat
@@ -16,17 +16,19 @@ import pytest
 
 from govcloud.parallel import NoAnswer
 from govcloud.polling import wait_until
+from inventories.ansible import SshTarget
 from playbooks.controller.calls import CallFailed, OtherRevision
-from playbooks.controller.connections import HostConnections, SshConnection, read_server_script
+from playbooks.controller.connections import HostConnections, SshConnection, build_ssh_command
 from playbooks.controller.host_package import read_needed_sources
 from playbooks.host import calls
 from playbooks.host.program_call import RunProgram
 from tests.dr_drills.error_codes import raises_code
 
+SESSION = "192.0.2.1 40000 192.0.2.2 22"
 SAMPLES = '''
 import os, pathlib, time
 from dataclasses import dataclass
-from playbooks.host.calls import Call, Failed, PausingCall, Progress, read_input
+from playbooks.host.calls import Call, Failed, PausingCall, Progress, ResidentCall, read_input
 
 @dataclass(frozen=True)
 class Sum:
@@ -40,6 +42,13 @@ class Add(Call[Sum]):
         if not self.numbers:
             raise Failed("nothing\\x1b to add", "empty")
         return {"total": "many"} if "x" in self.numbers else Sum(sum(self.numbers))
+
+@dataclass(frozen=True)
+class Locate(ResidentCall[tuple[int, str]]):
+    delay_s: float
+    def run(self, channel):
+        time.sleep(self.delay_s)
+        return os.getpid(), os.environ["SSH_CONNECTION"]
 
 @dataclass(frozen=True)
 class Die(Call[None]):
@@ -70,7 +79,8 @@ class SamplesHost(HostConnections):
     silence_s: float = 60
 
     def __post_init__(self) -> None:
-        self.connection = SshConnection("db-1", (sys.executable, "-I", "-S", "-c", read_server_script()))
+        login = build_ssh_command("127.0.0.1", SshTarget(Path("key"), Path("known"), user="root"))[-1]
+        self.connection = SshConnection("db-1", ("env", f"SSH_CONNECTION={SESSION}", "sh", "-c", f"exec {login}"))
 
     def _get_connection(self, host):
         return self.connection
@@ -120,6 +130,17 @@ def test_failure_keeps_its_cause_and_cannot_control_the_terminal(ask, samples) -
 
     assert (failed.value.cause, crashed.value.cause) == ("empty", calls.CRASHED)
     assert "\x1b" not in failed.value.say("en")
+    assert {one.document("en")["kind"] for one in (failed.value, OtherRevision("db-1"))} == {"OutsideFailed"}
+
+
+def test_resident_calls_share_the_servers_process_and_outlive_a_crash(host, samples) -> None:
+    (host.folder / "REVISION").unlink()
+    with ThreadPoolExecutor(8) as pool:
+        replies = set(pool.map(lambda _: host.call("db-1", samples.Locate(0.05)), range(8)))
+    with pytest.raises(CallFailed, match="ValueError"):
+        host.call("db-1", samples.Locate(-1))
+
+    assert replies == {host.call("db-1", samples.Locate(0))} == {(host.connection._ssh.pid, SESSION)}
 
 
 def test_outcome_is_unknown_after_a_wrong_reply_or_a_killed_process(ask, samples) -> None:

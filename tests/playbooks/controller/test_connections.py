@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import sys
 import time
 from collections.abc import Iterator, Sequence
@@ -138,10 +139,21 @@ def test_host_whose_login_failed_is_not_waited_for_again(monkeypatch: pytest.Mon
     hosts.close()
 
 
+def test_patient_connections_wait_for_a_slow_login_after_a_failed_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    commands = iter((("false",), ("sh", "-c", 'sleep 0.3; exec "$@"', "sh", *SERVE)))
+    monkeypatch.setattr("playbooks.controller.connections.RECONNECT_DELAY_S", 0)
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda *_: next(commands))
+    hosts = HostConnections({"db-1": ("10.0.0.1", SshTarget(Path("key"), Path("known")))}, is_patient=True)
+    assert not hosts.open(("db-1",))
+
+    assert hosts.run("db-1", ("echo", "back"), SECONDS) == "back\n"
+    hosts.close()
+
+
 def test_open_does_not_wait_for_an_unreachable_site(monkeypatch: pytest.MonkeyPatch) -> None:
     """It returns soon after the first login, and each failed login has a reason."""
     commands = {"10.0.0.1": SERVE, "10.0.0.2": ("sleep", "60"), "10.0.0.3": ("sh", "-c", "echo No route >&2; exit 255")}
-    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda address, _: commands[address])
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda address, *_: commands[address])
     target = SshTarget(Path("key"), Path("known"))
     hosts = HostConnections({f"db-{n}": (f"10.0.0.{n}", target) for n in (1, 2, 3)})
     began = time.monotonic()
@@ -161,7 +173,7 @@ def test_open_waits_for_the_first_login_when_all_hosts_are_slow(monkeypatch: pyt
     commands = {"10.0.0.1": ("sh", "-c", 'sleep 1; exec "$@"', "sh", *SERVE), "10.0.0.2": ("sleep", "60")}
     monkeypatch.setattr("playbooks.controller.connections.LOGIN_TIMEOUT_S", 0.1)
     monkeypatch.setattr("playbooks.controller.connections.SLOW_HOST_FACTOR", 100)
-    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda address, _: commands[address])
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda address, *_: commands[address])
     hosts = HostConnections({f"db-{n}": (f"10.0.0.{n}", SshTarget(Path("key"), Path("known"))) for n in (1, 2)})
     began = time.monotonic()
 
@@ -195,6 +207,11 @@ def test_ssh_command_uses_the_targets_key_and_never_prompts() -> None:
     assert build_ssh_command("10.0.0.1", SshTarget(target.key, target.known_hosts, user="root"))[-1].startswith(
         "python3 "
     )
+
+
+def test_command_server_is_python_3_7() -> None:
+    """The probes of self-managed servers run through it."""
+    assert ast.parse(read_server_script(), feature_version=(3, 7))
 
 
 def test_command_gets_its_input_and_only_its_own(connection: SshConnection) -> None:
