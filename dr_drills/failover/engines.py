@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Protocol
 
 from dr_drills.failover.drivers import DatabaseDriver
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
+from dr_drills.failover.hosts.interfaces import PowerControl, SiteFencer
 from dr_drills.failover.mysql import MysqlDriver
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.observer import ClusterObserver
@@ -14,6 +14,7 @@ from dr_drills.failover.postgresql import PatroniDriver
 from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from inventories.fleet import Fleet
+from playbooks.controller.connections import HostConnections
 
 
 class DriverClass(Protocol):
@@ -26,7 +27,7 @@ class DriverClass(Protocol):
         observer: ClusterObserver,
         *,
         fencer: SiteFencer | None = ...,
-        hosts: CommandRunner | None = ...,
+        hosts: HostConnections | None = ...,
         power: PowerControl | None = ...,
         attestations: Mapping[str, OffProof] = ...,
         show_progress: Callable[[Text], None] = ...,

@@ -26,6 +26,7 @@ from health.probes.mysql import make_test_write, read_member
 from health.probes.step_sql import list_proxy_logins
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
+from playbooks.host.database.patroni_activity import Activity
 from playbooks.host.mysql.group import ONLINE, MemberStatus, find_handover_obstacle
 from playbooks.host.mysql.gtids import count_gtids, find_epoch
 from topology.planning import group_rules
@@ -193,10 +194,9 @@ def sample_progress(client: ProbeClient, hosts: Sequence[Host]) -> ProgressSampl
 def measure_catching_up(members: Sequence[MemberStatus]) -> ProgressSample:
     """Count copied bytes as progress, and applied transactions only if they bring a member closer to the primary."""
     newest = max((count_gtids(one.executed) for one in members if one.is_primary), default=0)
-    activity = {"pid": 0, "kind": "copy", "on_disk": True}
     return ProgressSample(
         activities={
-            one.name: [{**activity, "bytes": one.copied, "switches": count_gtids(one.executed) - newest}]
+            one.name: [Activity("copy", 0, one.copied, count_gtids(one.executed) - newest, on_disk=True)]
             for one in members
             if one.state != ONLINE
         }

@@ -22,7 +22,7 @@ from dr_drills.failover.actions import (
     write,
 )
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, CommandRunner, PowerControl, SiteFencer
+from dr_drills.failover.hosts.interfaces import NO_SSH_TEXT, PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof
 from dr_drills.failover.observe.loss import DataLossEstimate
 from dr_drills.failover.observe.observer import ClusterObserver
@@ -34,6 +34,7 @@ from govcloud.text import Text
 from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
+from playbooks.controller.connections import HostConnections
 from topology.planning.cluster_state import ClusterState
 from topology.planning.steps import PlanContext, PlanStep, StepAction
 
@@ -150,7 +151,7 @@ class PatroniDriver:
     credentials: ProbeCredentials
     observer: ClusterObserver
     fencer: SiteFencer | None = None
-    hosts: CommandRunner | None = None
+    hosts: HostConnections | None = None
     power: PowerControl | None = None
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
     show_progress: Callable[[Text], None] = lambda _: None

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from typing import Any, Self, TypeVar
 
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
@@ -17,7 +17,6 @@ from dr_drills.faults.effects import FaultTargets, HostEffect, compute_fault_id
 from dr_drills.faults.leases import LEASE_S, FaultLapse, LeaseRenewer
 from dr_drills.faults.peers import PeerBaseline
 from dr_drills.faults.rules import SessionAddresses, render_cut, render_renewal
-from dr_drills.faults.sessions import AgentSessions, SshAgentSessions, read_agent_source
 from govcloud.errors import GovcloudError
 from govcloud.parallel import BackgroundCalls, NoAnswer, Unknown, call_parallel, convert_failure
 from govcloud.polling import poll
@@ -25,6 +24,9 @@ from govcloud.text import Text, abbreviate_names
 from inventories.fences import site_networks
 from inventories.fleet import Fleet
 from inventories.loading import LoadedInventory
+from playbooks.controller.connections import HostConnections, connect_hosts
+from playbooks.controller.host_package import build_standalone_program
+from playbooks.host.faults import DescribeSession, InspectFault, ListFaults, RemoveFault, SetFault
 from topology.derived.production_faults import find_fault_support
 from topology.derived.service_units import DATABASE_HOMES
 
@@ -54,10 +56,12 @@ class HostFaultInjector:
 
     A fault injected over SSH has a lease, which this object renews until it is closed. The host undoes the fault when
     the lease expires.
+
+    A cut exempts the TCP connections of `sessions`, so nothing else may use them: a plan could bypass the fault.
     """
 
     def __init__(
-        self, targets: FaultTargets, sessions: AgentSessions, power: servers.ServerPower, lease_s: float = LEASE_S
+        self, targets: FaultTargets, sessions: HostConnections, power: servers.ServerPower, lease_s: float = LEASE_S
     ) -> None:
         self._targets, self._sessions, self._power, self._lease_s = targets, sessions, power, lease_s
         self._owner = secrets.token_hex(8)
@@ -178,7 +182,7 @@ class HostFaultInjector:
             return True
 
     def _log_in(self, host: str) -> None:
-        connection = self._sessions.call(host, "describe", LOGIN_TIMEOUT_S)["connection"]
+        connection = self._sessions.call(host, DescribeSession(), LOGIN_TIMEOUT_S)
         SessionAddresses.parse(connection)
         self._connections[host] = connection
 
@@ -217,23 +221,20 @@ class HostFaultInjector:
 
     def _set_on_host(self, fault: ActiveFault, effect: HostEffect, lease_s: float, host: str) -> None:
         fault_id, connection = compute_fault_id(fault), self._connections[host]
-        record = {
-            "id": fault_id,
-            "key": fault,
-            "owner": self._owner,
-            "lease_s": lease_s,
-            "action": effect.action,
-            "homes": DATABASE_HOMES,
-            "renewal": render_renewal(fault_id, lease_s) if effect.cut else "",
-        }
-        self._sessions.call(
-            *(host, "set", self._request_timeout_s),
-            record=record,
+        call = SetFault(
+            fault_id=fault_id,
+            key=[str(word) for word in fault],
+            owner=self._owner,
+            lease_s=lease_s,
+            action=effect.action,
+            patterns=effect.units,
+            homes=dict(DATABASE_HOMES),
             connection=connection,
             rules=render_cut(fault_id, effect.cut, SessionAddresses.parse(connection), lease_s) if effect.cut else "",
-            patterns=effect.units,
-            program=read_agent_source(),
+            renewal=render_renewal(fault_id, lease_s) if effect.cut else "",
+            program=build_expiry_program(),
         )
+        self._sessions.call(host, call, self._request_timeout_s)
 
     def _verify(self, fault: ActiveFault, prepared: _PreparedFault) -> None:
         if prepared.baseline and (leaks := prepared.baseline.find_leaks()):
@@ -252,9 +253,9 @@ class HostFaultInjector:
         """Wait until a host reports the fault in full effect, and return how many packets it has dropped."""
         pending = ""
         for _ in poll(EFFECT_TIMEOUT_S, POLL_INTERVAL_S):
-            report = self._sessions.call(host, "inspect", self._request_timeout_s, fault_id=compute_fault_id(fault))
-            if not (pending := ", ".join(report["pending"])):
-                return int(report["dropped"])
+            report = self._sessions.call(host, InspectFault(compute_fault_id(fault)), self._request_timeout_s)
+            if not (pending := ", ".join(report.pending)):
+                return report.dropped
         raise NoAnswer(
             Text(f"the fault has not taken effect on: {pending}", f"故障尚未对以下对象生效：{pending}"),
             code="fault-not-effective",
@@ -290,9 +291,7 @@ class HostFaultInjector:
         until_s = time.monotonic() + retry_s
         for _ in poll(retry_s, POLL_INTERVAL_S):
             try:
-                left = self._sessions.call(
-                    host, "remove", self._request_timeout_s, fault_id=compute_fault_id(fault), owner=owner
-                )
+                left = self._sessions.call(host, RemoveFault(compute_fault_id(fault), owner), self._request_timeout_s)
             except NoAnswer:
                 if time.monotonic() >= until_s:
                     raise
@@ -314,11 +313,17 @@ class HostFaultInjector:
         raise errors.build_unknown_state_error(_list_failures(results))
 
     def _list_on_host(self, host: str) -> set[ActiveFault]:
-        return {ActiveFault(*key) for key in self._sessions.call(host, "list", LOGIN_TIMEOUT_S)}
+        return {ActiveFault(*key) for key in self._sessions.call(host, ListFaults(), LOGIN_TIMEOUT_S)}
 
     @property
     def _request_timeout_s(self) -> float:
         return self._lease_s * 2 / 3
+
+
+@cache
+def build_expiry_program() -> str:
+    """Return the program with which a host's timer ends a fault. It needs neither the controller nor the package."""
+    return build_standalone_program("faults") + "module.HostFaults().answer(module.ExpireFault(sys.argv[1]))\n"
 
 
 def _call_hosts(hosts: Iterable[str], call: Callable[[str], T], seconds: float) -> dict[str, T | Unknown]:
@@ -336,6 +341,7 @@ def build_host_fault_injector(inventory: LoadedInventory, spared: Collection[str
     entries = {host.name: cloud.sites[host.site].openstack for host in hosts}
     return HostFaultInjector(
         FaultTargets(cloud, fleet, site_networks(inventory.registry), spared),
-        SshAgentSessions({host.name: (host.address, inventory.ssh_targets[host.name]) for host in hosts}),
+        # A cut-off host accepts no new login, so its session must last as long as a lease.
+        connect_hosts(inventory, is_patient=True),
         NovaPower({host: NovaServerRef(entries[host], id_) for host, id_ in inventory.deployed.servers.items()}),
     )

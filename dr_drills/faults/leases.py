@@ -8,9 +8,10 @@ from threading import Event, Thread
 
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import compute_fault_id
-from dr_drills.faults.sessions import AgentSessions
 from govcloud.parallel import NoAnswer, describe_exception
 from govcloud.text import Text, make_printable
+from playbooks.controller.connections import HostConnections
+from playbooks.host.faults import RenewFault
 
 LEASE_S = 15.0
 RENEWALS_PER_LEASE = 5
@@ -28,7 +29,7 @@ class FaultLapse:
 class LeaseRenewer:
     """Renews an injected fault's lease until `stop` is called, with one thread per host so that none delays another."""
 
-    def __init__(self, sessions: AgentSessions, fault: ActiveFault, lease_s: float) -> None:
+    def __init__(self, sessions: HostConnections, fault: ActiveFault, lease_s: float) -> None:
         self._sessions, self._fault, self._lease_s = sessions, fault, lease_s
         self._stopped = Event()
         self.lapses: list[FaultLapse] = []
@@ -66,7 +67,7 @@ class LeaseRenewer:
             sent_s = time.monotonic()
             left_s = max(renewed_s + self._lease_s - sent_s, interval_s)
             try:
-                self._sessions.call(host, "renew", left_s, fault_id=compute_fault_id(self._fault))
+                self._sessions.call(host, RenewFault(compute_fault_id(self._fault)), left_s)
             except NoAnswer:
                 if time.monotonic() + interval_s >= renewed_s + self._lease_s:
                     raise

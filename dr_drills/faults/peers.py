@@ -8,11 +8,12 @@ from functools import partial
 from typing import Self
 
 from dr_drills.faults.effects import PROBE_PORTS
-from dr_drills.faults.host_agent import probe_endpoints
-from dr_drills.faults.sessions import AgentSessions
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
+from inventories.connections import is_forwarded, resolve_endpoint
 from inventories.fleet import Host
+from playbooks.controller.connections import HostConnections
+from playbooks.host.tcp_probe import ProbeEndpoints
 
 CONTROLLER = "(controller)"
 SSH_PORT = 22
@@ -25,18 +26,20 @@ BASELINE_ROUNDS = 2
 class PeerBaseline:
     """The endpoints that each probing host (peer) could reach before a fault, with each connection time."""
 
-    sessions: AgentSessions
+    sessions: HostConnections
     reached: Mapping[str, Mapping[str, float]]
 
     @classmethod
-    def measure(cls, sessions: AgentSessions, probes: Mapping[str, Sequence[Host]], *, with_controller: bool) -> Self:
+    def measure(cls, sessions: HostConnections, probes: Mapping[str, Sequence[Host]], *, with_controller: bool) -> Self:
         """Probe the hosts from each peer. Peers that reach nothing, or do not answer, are left out."""
         endpoints = {
             peer: [f"{host.address}:{port}" for host in hosts for port in PROBE_PORTS] for peer, hosts in probes.items()
         }
         if with_controller:
             addresses = {host.address for hosts in probes.values() for host in hosts}
-            endpoints[CONTROLLER] = [end for address in addresses if (end := sessions.locate(address, SSH_PORT))]
+            # The local end of a tunnel accepts every connection.
+            direct = (resolve_endpoint(address, SSH_PORT) for address in addresses if not is_forwarded(address))
+            endpoints[CONTROLLER] = [f"{end.host}:{end.port}" for end in direct]
         # The first round's times include resolving neighbours, and would lengthen the wait in `find_leaks`.
         for _ in range(BASELINE_ROUNDS):
             results = _probe(sessions, endpoints, BASELINE_TIMEOUT_S)
@@ -66,11 +69,11 @@ class PeerBaseline:
 
 
 def _probe(
-    sessions: AgentSessions, endpoints: Mapping[str, Sequence[str]], seconds: float
+    sessions: HostConnections, endpoints: Mapping[str, Sequence[str]], seconds: float
 ) -> dict[str, dict[str, float] | Unknown]:
     def probe(peer: str) -> dict[str, float]:
-        if peer == CONTROLLER:
-            return probe_endpoints(endpoints[peer], seconds)
-        return dict(sessions.call(peer, "probe", ANSWER_TIMEOUT_S, endpoints=endpoints[peer], seconds=seconds))
+        # A refusal does not count, because a fence on the probing host produces one too.
+        call = ProbeEndpoints(endpoints[peer], seconds, counts_refusals=False)
+        return call.run() if peer == CONTROLLER else sessions.call(peer, call, ANSWER_TIMEOUT_S)
 
     return call_parallel({peer: partial(probe, peer) for peer in endpoints}, ANSWER_TIMEOUT_S + 1)

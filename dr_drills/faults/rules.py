@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, ip_address
 from typing import Literal, Self
 
-from dr_drills.faults.host_agent import build_table_name
+from playbooks.host.faults import build_table_name
 
 PRIORITY = -350
 """The nftables hook priority. It precedes connection tracking, so that established connections are cut too."""

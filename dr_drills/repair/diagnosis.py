@@ -9,18 +9,11 @@ from dataclasses import replace
 from dr_drills.repair.guards import StartBlocker, check_server_start, list_unstopped_databases
 from dr_drills.repair.services import diagnose_program, diagnose_services, withhold_repair
 from dr_drills.repair.stalls import diagnose_stall
-from dr_drills.repair.state import (
-    CloudState,
-    FailedComponent,
-    HostReport,
-    HostState,
-    Repair,
-    RepairAction,
-    RepairFinding,
-)
+from dr_drills.repair.state import CloudState, FailedComponent, HostState, Repair, RepairAction, RepairFinding
 from govcloud.text import Text
 from health.status.upkeep import MIN_CERTIFICATE_DAYS
 from health.verdicts import CheckResult
+from playbooks.host.host_report import HostReport
 from topology.planning.cluster_state import Tristate
 
 MIN_FREE_BYTES = 32 << 20

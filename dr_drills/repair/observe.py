@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import cache, partial
-from pathlib import Path
+from functools import partial
 
 from dr_drills.drills.failover_tools import build_failover_tools, build_nova_power
 from dr_drills.drills.lab_access import FindLab
@@ -16,7 +13,7 @@ from dr_drills.failover.actions.servers import STOP_DROP_IN
 from dr_drills.recovery.planning import list_fenced_sites, observe_stable_states
 from dr_drills.repair.client_probes import judge_object_stores, probe_clients
 from dr_drills.repair.stalls import VOLUME_FAULTS
-from dr_drills.repair.state import CloudState, DatabaseHostState, HostReport, HostState, UnitState
+from dr_drills.repair.state import CloudState, HostState
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text
@@ -27,6 +24,7 @@ from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.fleet import Host
 from inventories.units import list_units
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.host.host_report import HostReport, InspectHost
 from stacks.budget import cloud_budget, site_timeouts
 from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.sites import check_site_logins
@@ -35,7 +33,6 @@ from topology.planning.cluster_state import Tristate
 
 REPORT_TIMEOUT_S = 20.0
 NOVA_TIMEOUT_S = 15.0
-DAY_S = 86400
 
 
 class CloudInspector:
@@ -110,8 +107,8 @@ class CloudInspector:
     def _inspect_host(self, place: Host, error: Text | None) -> HostState:
         if error is None:
             try:
-                output = self.hosts.run(place.name, build_report_command(place), REPORT_TIMEOUT_S)
-                return HostState(place, drop_untrusted_state(place, parse_host_report(output)))
+                report = self.hosts.call(place.name, build_inspection(place), REPORT_TIMEOUT_S)
+                return HostState(place, drop_untrusted_state(place, report))
             except OutsideFailed as failure:
                 error = failure.what
         server = call_parallel({place: partial(self.nova.read_status, place.name)}, NOVA_TIMEOUT_S)[place]
@@ -121,29 +118,12 @@ class CloudInspector:
         return HostState(place, None, status, reason, server_id, entry)
 
 
-def build_report_command(server: Host) -> tuple[str, ...]:
-    """Return the command that prints a host's state as JSON. It embeds its script, so the host needs no copy of it."""
+def build_inspection(server: Host) -> InspectHost:
     paths = ["/", "/var/lib/etcd", POSTGRESQL_HOME, server.disk.path or "/var/lib"]
     # Without a volume, a service keeps its data on the root disk.
     has_data = any(map(server.runs, (*DATABASE_COMPONENTS, Component.ETCD, Component.OBJECT_STORE)))
     data = server.disk.path or ("/var/lib" if has_data else "")
-    request = {"units": list_units(server), "paths": paths, "data": data, "kept_down": STOP_DROP_IN}
-    return "python3", "-I", "-S", "-c", _read_program(), json.dumps(request)
-
-
-def parse_host_report(output: str) -> HostReport:
-    document = json.loads(output)
-    units: Mapping[str, UnitState] = {name: UnitState(**unit) for name, unit in document["units"].items()}
-    end = document["certificate_end"]
-    return HostReport(
-        units,
-        document["free_bytes"],
-        {mount: fault for mount, fault in document["volume_faults"].items() if fault in VOLUME_FAULTS},
-        None if end is None else (end - time.time()) / DAY_S,
-        document["etcd_has_data"],
-        document["database"] and DatabaseHostState(**document["database"]),
-        document["routes"],
-    )
+    return InspectHost(list_units(server), paths, data, STOP_DROP_IN, time.time())
 
 
 def drop_untrusted_state(host: Host, report: HostReport) -> HostReport:
@@ -152,9 +132,5 @@ def drop_untrusted_state(host: Host, report: HostReport) -> HostReport:
         return report
     expected = list_units(host)
     units = {name: unit for name, unit in report.units.items() if name in expected or name.startswith("govcloud-")}
-    return replace(report, units=units, etcd_has_data=None, database=None, routes={})
-
-
-@cache
-def _read_program() -> str:
-    return Path(__file__).with_name("host_report.py").read_text(encoding="utf-8")
+    faults = {mount: fault for mount, fault in report.volume_faults.items() if fault in VOLUME_FAULTS}
+    return replace(report, units=units, volume_faults=faults, etcd_has_data=None, database=None, routes={})

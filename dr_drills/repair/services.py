@@ -11,18 +11,16 @@ from dr_drills.repair.state import (
     ETCD_UNIT,
     PATRONI_UNIT,
     CloudState,
-    DatabaseHostState,
     FailedComponent,
-    HostReport,
     HostState,
     Repair,
     RepairAction,
     RepairFinding,
-    UnitState,
 )
 from govcloud.text import Text
 from health.probes.application_agent import InstanceState
 from inventories.units import CHRONY_UNIT
+from playbooks.host.host_report import DatabaseHostState, HostReport, UnitState
 from topology.planning.cluster_state import NO_SITE
 from topology.planning.recovery import find_primary_site
 

@@ -10,7 +10,6 @@ from dr_drills.repair.state import (
     PATRONI_UNIT,
     CloudState,
     FailedComponent,
-    HostReport,
     HostState,
     Repair,
     RepairAction,
@@ -18,6 +17,7 @@ from dr_drills.repair.state import (
 )
 from govcloud.text import Text
 from inventories.components import Component
+from playbooks.host.host_report import HostReport
 from topology.planning.cluster_state import ClusterSide, NodeRole, Tristate
 
 VOLUME_FAULTS = {

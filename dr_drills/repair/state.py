@@ -13,65 +13,12 @@ from health.status.application_rules import DEPARTMENT_RULES
 from health.verdicts import CheckResult
 from inventories.components import Component
 from inventories.fleet import Host
+from playbooks.host.host_report import HostReport
 from topology.planning.cluster_state import ClusterState, Tristate
 
 PATRONI_UNIT, ETCD_UNIT, CATCHUP_UNIT = "patroni.service", "etcd.service", "govcloud-catchup.service"
 ADVISORY_RULES = DEPARTMENT_RULES | {"S45", "S63", "S64", "S73"}
 """The checks on departments' applications, the backup budget, gaps in the WAL archive and certificate lifetimes."""
-
-
-@dataclass(frozen=True)
-class UnitState:
-    """A systemd unit: its ActiveState, SubState and UnitFileState, and its last log line unless it is running."""
-
-    active: str = "active"
-    sub: str = "running"
-    file: str = "enabled"
-    suspended: bool = False
-    log: str = ""
-
-    @property
-    def is_stopped(self) -> bool:
-        return self.active in {"inactive", "failed"}
-
-
-@dataclass(frozen=True)
-class DatabaseHostState:
-    """The state of PostgreSQL and Patroni on a host, beyond what its systemd units show.
-
-    `kept_down` means that a failover plan stopped and disabled Patroni. `boot_wait` is why the safety check at boot has
-    delayed Patroni, and `boot_wait_s` for how long. `replay_error` is a recent log line about a replication failure,
-    and `reseed_error` why the last re-seed was refused. `copied` has the bytes moved so far by each process that
-    rewinds, copies or replays. `hang` is `postgresql-hung`, `replication-hung` or empty.
-    """
-
-    running: bool = True
-    kept_down: bool = False
-    boot_wait: str = ""
-    boot_wait_s: float = 0.0
-    replay_error: str = ""
-    reseeding: bool = False
-    reseed_error: str = ""
-    copied: Mapping[str, int] = field(default_factory=dict)
-    hang: str = ""
-
-
-@dataclass(frozen=True)
-class HostReport:
-    """The state of a host's services, disks, certificate and database, collected over SSH.
-
-    `free_bytes` and `volume_faults`, the ids of findings such as `disk-stalled`, are by mount point.
-    `certificate_days` is the time until the certificate expires, negative once it has. `routes` has the content of
-    a proxy's route files, by name.
-    """
-
-    units: Mapping[str, UnitState]
-    free_bytes: Mapping[str, int] = field(default_factory=dict)
-    volume_faults: Mapping[str, str] = field(default_factory=dict)
-    certificate_days: float | None = None
-    etcd_has_data: bool | None = None
-    database: DatabaseHostState | None = None
-    routes: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

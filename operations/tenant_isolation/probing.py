@@ -19,7 +19,7 @@ from operations.isolated_failover.isolation import PROBE_SCRIPT
 from operations.isolated_failover.on_hosts.try_connections import CONNECT_TIMEOUT_S, PARALLEL_CONNECTIONS
 from operations.tenant_isolation.paths import NetworkPath
 from operations.tenant_isolation.servers import TenantServer
-from playbooks.controller.connections import SshConnection, build_ssh_command
+from playbooks.controller.connections import HostConnections
 
 PARALLEL_LOGINS = 16
 LOGIN_TIMEOUT_S = 20.0
@@ -76,11 +76,12 @@ def _probe_from(
     if target is None:
         return Text("its console log shows no SSH host key", "其控制台日志中没有 SSH 主机密钥")
     request = {"inside": [(str(one.target.address), one.ports[0]) for one in paths], "outside": [], "gateway": ""}
+    # This is no typed call, because a self-managed server may have only Python 3.7.
     argv = ("python3", "-I", "-c", PROBE_SCRIPT.read_text(encoding="utf-8"))
     timeout_s = 2 * LOGIN_TIMEOUT_S + CONNECT_TIMEOUT_S * len(paths) / PARALLEL_CONNECTIONS
     try:
-        with closing(SshConnection("ssh", build_ssh_command(str(source.address), target), LOGIN_TIMEOUT_S)) as ssh:
-            answers = json.loads(ssh.run(argv, timeout_s, json.dumps(request)))["inside"]
+        with closing(HostConnections({"ssh": (str(source.address), target)})) as hosts:
+            answers = json.loads(hosts.run("ssh", argv, timeout_s, json.dumps(request)))["inside"]
         return dict(zip(paths, map(bool, answers), strict=True))
     except GovcloudError as error:
         return error.what

@@ -268,6 +268,18 @@ RULES: tuple[Rule, ...] = (
         sample('OPTIONS = ["-oStrictHostKeyChecking=no"]\n'),
     ),
     Rule(
+        "host-protocol",
+        "programs run on hosts through HostConnections, which has the deadlines, reconnection and errors",
+        pattern(
+            r'\bSshConnection\b|(?<![.\w])(?:build_)?ssh_command\b|[(\[]"ssh", (?:"-|\*)',
+            only=r"^(?!tests/).*\.py$",
+            # The protocol, the first login, the jump hosts, and a command that is only printed for the operator.
+            spare=r"^(playbooks/controller/(connections|readiness)|inventories/(jumps|ssh_config)"
+            r"|operations/restore/service)\.py$",
+        ),
+        sample("argv = ssh_command(address, target, line)\n", "dr_drills/faults/injector.py"),
+    ),
+    Rule(
         "machine-path",
         "the tree works wherever it is cloned",
         pattern(r"(?<![\w.}/-])/(?:work|home/(?!u/)\w+|Users/\w+)/"),

@@ -55,6 +55,9 @@ REMOVED_FUNCTIONS = {
     "operations/isolated_failover/postgresql.py": "copy_databases",
     "operations/restore/mysql.py": "compare_databases",
 }
+CALLS, CALLER = "playbooks/host/faults.py", "dr_drills/faults/injector.py"
+REMOVED_FIELDS = {"rules": "SetFault", "dropped": "FaultEffect"}
+"""A field of a request and one of a reply, each with its class in CALLS."""
 
 
 @pytest.mark.parametrize("name", REGISTRIES)
@@ -78,14 +81,14 @@ def test_kinds_imported_by_name_have_the_declared_types() -> None:
 
 
 def run_mypy(cache: Path, *options: str | Path) -> subprocess.CompletedProcess[str]:
-    modules = (f"--module={path.removesuffix('.py').replace('/', '.')}" for path in ENGINE_REGISTRIES)
+    modules = (f"--module={path.removesuffix('.py').replace('/', '.')}" for path in (*ENGINE_REGISTRIES, CALLER))
     command = [sys.executable, "-m", "mypy", "--cache-dir", cache, *options, *modules]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=900)
 
 
 @pytest.mark.slow
-def test_mypy_fails_when_an_engine_lacks_a_function(tmp_path: Path) -> None:
-    """One function is removed behind each registry, and every registry must report an error."""
+def test_mypy_fails_when_an_engine_lacks_a_function_or_a_call_a_field(tmp_path: Path) -> None:
+    """One function is removed behind each registry, and every registry must report an error. So must a call's user."""
     cache, shadows = tmp_path / "cache", []
     if (ROOT / ".mypy_cache").is_dir():
         shutil.copytree(ROOT / ".mypy_cache", cache)
@@ -93,9 +96,15 @@ def test_mypy_fails_when_an_engine_lacks_a_function(tmp_path: Path) -> None:
         shadow, text = tmp_path / f"{function}.py", (ROOT / path).read_text(encoding="utf-8")
         shadow.write_text(text.replace(f"def {function}(", f"def removed_{function}("), encoding="utf-8")
         shadows += ["--shadow-file", path, shadow]
+    text = (ROOT / CALLS).read_text(encoding="utf-8")
+    (tmp_path / "calls.py").write_text(re.sub(rf"(?m)^    ({'|'.join(REMOVED_FIELDS)}): .*\n", "", text), "utf-8")
+    shadows += ["--shadow-file", CALLS, tmp_path / "calls.py"]
 
     control, broken = run_mypy(cache), run_mypy(cache, *shadows)
 
     assert control.returncode == 0, control.stdout + control.stderr
     assert broken.returncode == 1, broken.stdout + broken.stderr
-    assert set(re.findall(r"^(\S+):\d+: error", broken.stdout, re.MULTILINE)) == set(ENGINE_REGISTRIES), broken.stdout
+    errors = re.findall(r"^(\S+):\d+: error: (.*)", broken.stdout, re.MULTILINE)
+    assert {path for path, _ in errors} == {*ENGINE_REGISTRIES, CALLS, CALLER}, broken.stdout
+    for field, name in REMOVED_FIELDS.items():
+        assert any(path == CALLER and f'"{field}"' in why and f'"{name}"' in why for path, why in errors), broken.stdout

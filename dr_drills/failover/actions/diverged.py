@@ -11,24 +11,32 @@ from dr_drills.failover.actions.errors import NeedsOperator
 from dr_drills.failover.actions.servers import allow_bootstrap, wipe_databases
 from dr_drills.failover.actions.timelines import TimelineHistory, read_timeline_histories
 from dr_drills.failover.actions.tools import ActionTools
-from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT, build_script_command, parse_lsn
+from dr_drills.failover.hosts.postgresql import POSTGRESQL_PATHS_SCRIPT
 from dr_drills.failover.observe.progress import format_bytes
 from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text, join_texts
+from playbooks.controller.calls import CallFailed
+from playbooks.host.calls import Reply
+from playbooks.host.database.patroni_diverged_calls import (
+    BUSY,
+    NO_SPACE,
+    NOT_SAVED,
+    CountDiverged,
+    Divergence,
+    DivergenceCall,
+    MarkSaved,
+)
+from playbooks.host.wal_names import parse_lsn
 from topology.planning.city_rules import SAVE_LOST
 from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.steps import PlanContext, PlanStep
 
 CALL_TIMEOUT_S = 20.0
 """Timeout for one SSH call. The work continues on the host, and the step polls again."""
-RUN_SCRIPT = (
-    f"{POSTGRESQL_PATHS_SCRIPT}verb=$1 payload=$2; shift 2; "
-    'exec runuser -u postgres -- "$@" "$verb" "$bin" "$data" "$payload"'
-)
 HASH_WAL_SCRIPT = f'{POSTGRESQL_PATHS_SCRIPT}head -c "$2" "$data/pg_wal/$1" 2>/dev/null | sha256sum'
 REPORTED_FIELDS = ("fork_lsn", "wal_bytes", "transactions", "exact", "path", "size_bytes")
-DivergenceReports = Mapping[str, Mapping[str, Any]]
-"""The JSON output of patroni_diverged.py, by host."""
+DivergenceReports = Mapping[str, Divergence | None]
+"""What each host has after the fork; None if it has no data, or none of its own."""
 
 
 def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanContext, step: PlanStep) -> None:
@@ -46,20 +54,20 @@ def save_diverged_writes(tools: ActionTools, state: ClusterState, context: PlanC
         counts = _count_at_lost_sites(tools, names, survivor, reference)
     else:
         _, reference = _read_reference(tools, database.dr_site)
-        counts = _run_on_hosts(tools, "count", reference, (host.name for host in database.city.servers))
-    saved = _run_on_hosts(tools, "save", reference, choose_hosts_to_copy(counts))
+        counts = _call_hosts(tools, CountDiverged(reference), (host.name for host in database.city.servers))
+    saved = _call_hosts(tools, CountDiverged(reference, saves=True), choose_hosts_to_copy(counts))
     # Only now may a host whose pg_rewind fails replace its data: its commits may be in another host's copy.
-    tails = [one["tail"] for one in counts.values() if one.get("tail")]
-    _run_on_hosts(tools, "mark", {"reference": reference, "tails": tails}, counts)
+    tails = [one.tail for one in counts.values() if one and one.tail]
+    _call_hosts(tools, MarkSaved(reference, tails), counts)
     if step.rule.id == SAVE_LOST.id:  # A failback has the step `rebuild-city` for this.
         _wipe_conflicting_servers(tools, counts, reference)
-    rows = tuple({"host": host, **{key: copy[key] for key in REPORTED_FIELDS}} for host, copy in saved.items())
+    rows = tuple({"host": host, **{key: getattr(copy, key) for key in REPORTED_FIELDS}} for host, copy in saved.items())
     tools.record_evidence(tools.service_evidence.with_saved(rows, _list_contained_sites(tools, counts)))
 
 
 def _list_contained_sites(tools: ActionTools, counts: DivergenceReports) -> tuple[str, ...]:
     """Return the sites whose servers were all counted exactly, and have no commit that the new primary lacks."""
-    contained = {name for name, one in counts.items() if one and one["exact"] and not one["transactions"]}
+    contained = {name for name, one in counts.items() if one and one.exact and not one.transactions}
     servers = tools.database.servers
     return tuple(sorted({one.site for one in servers} - {one.site for one in servers if one.name not in contained}))
 
@@ -74,7 +82,7 @@ def _wipe_conflicting_servers(tools: ActionTools, counts: DivergenceReports, ref
     names = {
         name
         for name, count in counts.items()
-        if any(starts.get(timeline, start) != start for timeline, start in count.get("history", ()))
+        if count and any(starts.get(timeline, start) != start for timeline, start in count.history)
     }
     for cluster in filter(None, (database.city, database.dr)):
         if servers := [host for host in cluster.servers if host.name in names]:
@@ -101,27 +109,29 @@ def _count_at_lost_sites(
 ) -> DivergenceReports:
     """Count the commits that the survivor lacks. Servers that are off are powered on for the next attempt."""
     try:
-        counts = _run_on_hosts(tools, "count", reference, names)
+        counts = _call_hosts(tools, CountDiverged(reference), names)
     except NoAnswer as error:
         if tools.power is not None and error.code == "host-command-failed":
             for name in filter(tools.power.off, names):
                 tools.power.start(name)
         raise
-    return {name: {} if _shares_timeline(tools, one, survivor, reference) else one for name, one in counts.items()}
+    return {
+        name: None if one and _shares_timeline(tools, one, survivor, reference) else one for name, one in counts.items()
+    }
 
 
-def _shares_timeline(tools: ActionTools, count: Mapping[str, Any], survivor: str, reference: list[list[int]]) -> bool:
+def _shares_timeline(tools: ActionTools, count: Divergence, survivor: str, reference: list[list[int]]) -> bool:
     """Return whether a server was a standby on the survivor's current timeline, and so has nothing of its own.
 
     That happens if the survivor was the primary all along. Equal histories do not prove it, because two servers can be
     promoted at the same position, so the WAL is compared.
     """
     assert tools.hosts is not None
-    if count.get("history") != reference:
+    if count.history != reference:
         return False
     if len(reference) == 1:  # Nothing was ever promoted.
         return True
-    if not (tail := count.get("tail")) or tail["end"] <= reference[-1][1]:
+    if not (tail := count.tail) or tail["end"] <= reference[-1][1]:
         return False
     argv = ("sh", "-c", HASH_WAL_SCRIPT, "hash", tail["file"], str(tail["length"]))
     return tools.hosts.run(survivor, argv, CALL_TIMEOUT_S).startswith(tail["sha256"])
@@ -133,9 +143,9 @@ def choose_hosts_to_copy(counts: DivergenceReports) -> list[str]:
     Of several hosts with the same timeline history, only the host with the most WAL is chosen. A host whose commit
     count is not exact is treated as having such commits.
     """
-    needed = {host: one for host, one in counts.items() if one and (one["transactions"] or not one["exact"])}
-    ranked = sorted(needed, key=lambda host: (needed[host]["wal_bytes"], "path" in needed[host]))
-    return sorted({json.dumps(needed[host]["history"]): host for host in ranked}.values())
+    needed = {host: one for host, one in counts.items() if one and (one.transactions or not one.exact)}
+    ranked = sorted(needed, key=lambda host: (needed[host].wal_bytes, bool(needed[host].path)))
+    return sorted({json.dumps(needed[host].history): host for host in ranked}.values())
 
 
 def describe_saved_writes(copies: Iterable[Mapping[str, Any]]) -> Text:
@@ -168,31 +178,36 @@ def _list_timelines(history: TimelineHistory) -> list[list[int]]:
     return [list(pair) for pair in timelines]
 
 
-def _run_on_hosts(tools: ActionTools, verb: str, payload: object, names: Iterable[str]) -> DivergenceReports:
-    assert tools.hosts is not None
-    argv = ("sh", "-c", RUN_SCRIPT, "diverged", verb, json.dumps(payload), *build_script_command("diverged"))
-    outputs = call_parallel(
-        {host: partial(tools.hosts.run, host, argv, CALL_TIMEOUT_S) for host in names}, CALL_TIMEOUT_S + 1
-    )
-    answers = {host: json.loads(output) for host, output in outputs.items() if isinstance(output, str)}
+def _call_hosts(tools: ActionTools, call: DivergenceCall[Reply], names: Iterable[str]) -> dict[str, Reply]:
+    def ask(host: str) -> Reply | CallFailed:
+        assert tools.hosts is not None
+        try:
+            return tools.hosts.call(host, call, CALL_TIMEOUT_S)
+        except CallFailed as failure:
+            if failure.cause in {BUSY, NO_SPACE, NOT_SAVED}:
+                return failure
+            raise
+
+    answers, replies = call_parallel({host: partial(ask, host) for host in names}, CALL_TIMEOUT_S + 1), {}
     for host, answer in answers.items():
-        if "error" in answer:
+        if isinstance(answer, CallFailed) and answer.cause != BUSY:
             raise _explain_failure(host, answer)
-    for host, output in outputs.items():
-        if isinstance(output, Unknown):
-            raise NoAnswer(output.reason, code="host-command-failed")
-        if answers[host].get("busy"):
+    for host, answer in answers.items():
+        if isinstance(answer, Unknown):
+            raise NoAnswer(answer.reason, code="host-command-failed")
+        if isinstance(answer, CallFailed):
             raise NoAnswer(
                 Text(f"{host} is still saving its diverged writes", f"{host} 仍在保存数据"),
                 code="diverged-save-running",
             )
-    return answers
+        replies[host] = answer
+    return replies
 
 
-def _explain_failure(host: str, answer: Mapping[str, Any]) -> NeedsOperator:
-    why = Text(f"{answer['error']}. Fix that", f"{answer['error']}。请先排除该问题")
-    if "needed" in answer:
-        needed, free = format_bytes(answer["needed"]), format_bytes(answer["free"])
+def _explain_failure(host: str, failure: CallFailed) -> NeedsOperator:
+    why = Text(f"{failure.what.en}. Fix that", f"{failure.what.zh}。请先排除该问题")
+    if failure.cause == NO_SPACE:
+        needed, free = (format_bytes(int(size)) for size in failure.detail.split())
         why = Text(
             f"the copy needs {needed} and {free} are free. Enlarge the volume, "
             "or mount storage owned by postgres at /var/lib/postgresql/diverged",

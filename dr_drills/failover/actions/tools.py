@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from dr_drills.failover.hosts.interfaces import CommandRunner, PowerControl, SiteFencer
+from dr_drills.failover.hosts.interfaces import PowerControl, SiteFencer
 from dr_drills.failover.observe.evidence import OffProof, StepEvidence
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster, find_databases
 from dr_drills.workloads.database_targets import build_probe_login, build_proxy_login, list_usable_probe_databases
@@ -16,6 +16,7 @@ from health.probes.database import DatabaseLogin
 from health.probes.http_client import ProbeClient
 from inventories.components import Component, ProxyEndpoint
 from inventories.fleet import Fleet
+from playbooks.controller.connections import HostConnections
 
 API_TIMEOUT_S = 5.0
 
@@ -32,7 +33,7 @@ class ActionTools:
     database: DatabaseTopology
     credentials: ProbeCredentials
     fencer: SiteFencer | None = None
-    hosts: CommandRunner | None = None
+    hosts: HostConnections | None = None
     power: PowerControl | None = None
     attestations: Mapping[str, OffProof] = field(default_factory=dict)
     evidence: dict[str, StepEvidence] = field(default_factory=dict)

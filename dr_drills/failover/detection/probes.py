@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from functools import cache, partial
-from pathlib import Path
+from collections.abc import Mapping, Sequence
+from functools import partial
 
-from dr_drills.failover.detection.reach import probe_tcp_targets
 from dr_drills.failover.detection.site_loss import INSIDE_OBSERVER, OUTSIDE_OBSERVER, PROXY_OBSERVER
 from dr_drills.failover.detection.watch import SiteObserver, SiteProbe
-from dr_drills.failover.hosts.interfaces import CommandRunner
 from health.probes import etcd, patroni
 from health.probes.http_client import ProbeClient
 from health.probes.proxy import read_proxy
 from inventories.components import DATABASE_COMPONENTS, Component
 from inventories.connections import is_forwarded, resolve_endpoint
 from inventories.fleet import Fleet, Host
+from playbooks.controller.connections import HostConnections
+from playbooks.host.tcp_probe import ProbeEndpoints
 
 CONNECT_TIMEOUT_S = 0.3
 SSH_TIMEOUT_S = 2.0
@@ -24,7 +23,7 @@ OPERATOR_LOCATION = "operator"
 
 
 def build_site_observers(
-    fleet: Fleet, lost: Sequence[str], client: ProbeClient, hosts: CommandRunner | None
+    fleet: Fleet, lost: Sequence[str], client: ProbeClient, hosts: HostConnections | None
 ) -> tuple[SiteObserver, ...]:
     """Return the observers of the suspected sites: one on the operator's machine and one at each other site.
 
@@ -78,7 +77,7 @@ def _probe_locally(sites: Mapping[str, Sequence[str]], lost: Sequence[str]) -> d
     Addresses behind an SSH tunnel are skipped, because the local end of a tunnel accepts every connection.
     """
     ends: dict[str, str] = {}
-    for target in _iter_endpoints(sites):
+    for target in _list_endpoints(sites):
         address, _, port = target.rpartition(":")
         if not is_forwarded(address):
             end = resolve_endpoint(address, int(port))
@@ -86,14 +85,16 @@ def _probe_locally(sites: Mapping[str, Sequence[str]], lost: Sequence[str]) -> d
     direct = {
         site: [endpoint for endpoint in endpoints if endpoint in ends.values()] for site, endpoints in sites.items()
     }
-    return judge_reachability(direct, lost, {ends[end] for end in probe_tcp_targets(list(ends), CONNECT_TIMEOUT_S)})
+    answered = ProbeEndpoints(list(ends), CONNECT_TIMEOUT_S, counts_refusals=True).run()
+    return judge_reachability(direct, lost, {ends[end] for end in answered})
 
 
 def _probe_from_host(
-    hosts: CommandRunner, host: str, sites: Mapping[str, Sequence[str]], lost: Sequence[str]
+    hosts: HostConnections, host: str, sites: Mapping[str, Sequence[str]], lost: Sequence[str]
 ) -> dict[str, bool | None]:
-    argv = ["python3", "-I", "-S", "-c", read_probe_script(), str(CONNECT_TIMEOUT_S), *_list_endpoints(sites)]
-    return judge_reachability(sites, lost, set(hosts.run(host, argv, SSH_TIMEOUT_S).split()))
+    probe = ProbeEndpoints(_list_endpoints(sites), CONNECT_TIMEOUT_S, counts_refusals=True)
+    answered = hosts.call(host, probe, SSH_TIMEOUT_S)
+    return judge_reachability(sites, lost, set(answered))
 
 
 def _build_proxy_probe(fleet: Fleet, client: ProbeClient, proxy: Host, lost: Sequence[str]) -> SiteProbe:
@@ -115,15 +116,4 @@ def _choose_probe_host(fleet: Fleet, site: str) -> Host | None:
 
 
 def _list_endpoints(sites: Mapping[str, Sequence[str]]) -> list[str]:
-    return list(_iter_endpoints(sites))
-
-
-def _iter_endpoints(sites: Mapping[str, Sequence[str]]) -> Iterator[str]:
-    for endpoints in sites.values():
-        yield from endpoints
-
-
-@cache
-def read_probe_script() -> str:
-    """Return the source of the probe script that is sent to hosts."""
-    return (Path(__file__).parent / "reach.py").read_text(encoding="utf-8")
+    return [endpoint for endpoints in sites.values() for endpoint in endpoints]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,8 +11,6 @@ from math import inf
 from threading import Thread
 from typing import Any
 
-from dr_drills.failover.hosts.interfaces import CommandRunner
-from dr_drills.failover.hosts.postgresql import build_script_command
 from dr_drills.failover.observe.nodes import CAUGHT_UP_LAG_BYTES
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import Text, join_texts
@@ -21,6 +18,8 @@ from health.probes.credentials import ProbeCredentials
 from health.probes.http_client import ProbeClient
 from health.probes.patroni import PORT, parse_patroni_status
 from inventories.fleet import Host
+from playbooks.controller.connections import HostConnections
+from playbooks.host.database.patroni_activity import Activity, ListActivities
 
 SAMPLE_INTERVAL_S = 2.0
 RESPONSE_TIMEOUT_S = 4.0
@@ -66,7 +65,7 @@ class ProgressSample:
     """One progress measurement, by host: each standby's WAL replay, and long-running work such as pg_rewind."""
 
     replays: Mapping[str, ReplayStatus] = field(default_factory=dict)
-    activities: Mapping[str, Sequence[Mapping[str, Any]]] = field(default_factory=dict)
+    activities: Mapping[str, Sequence[Activity]] = field(default_factory=dict)
 
 
 def format_bytes(count: int) -> str:
@@ -102,22 +101,20 @@ def _read_status(client: ProbeClient, server: Host) -> dict[str, Any]:
 
 
 def sample_progress(
-    client: ProbeClient, hosts: CommandRunner | None, servers: Sequence[Host], watched: Sequence[Host]
+    client: ProbeClient, hosts: HostConnections | None, servers: Sequence[Host], watched: Sequence[Host]
 ) -> ProgressSample:
     """Measure WAL replay and long-running work on the `watched` servers. All `servers` are read to compute lag."""
     names = [server.name for server in watched]
     probes: dict[str, Callable[[], Any]] = {"": partial(read_replays, client, servers)}
     if hosts is not None:
-        probes |= {
-            host: partial(hosts.run, host, build_script_command("activity"), RESPONSE_TIMEOUT_S) for host in names
-        }
+        probes |= {host: partial(hosts.call, host, ListActivities(), RESPONSE_TIMEOUT_S) for host in names}
     answers = {
         key: answer
         for key, answer in call_parallel(probes, RESPONSE_TIMEOUT_S + 1).items()
         if not isinstance(answer, Unknown)
     }
     replays = {host: replay for host, replay in answers.pop("", {}).items() if host in names}
-    return ProgressSample(replays, {host: json.loads(output) for host, output in answers.items()})
+    return ProgressSample(replays, answers)
 
 
 class ProgressWatch:
@@ -182,22 +179,22 @@ class ProgressWatch:
 
     def _compare_activities(self, sample: ProgressSample) -> Iterator[Text]:
         for host, processes in sample.activities.items():
-            earlier = {one["pid"]: one for one in self._last.activities.get(host, ())}
+            earlier = {one.pid: one for one in self._last.activities.get(host, ())}
             for now in processes:
-                before = earlier.get(now["pid"])
+                before = earlier.get(now.pid)
                 if before is None or not _is_working(before, now):
                     continue
-                pids = self._pids.setdefault((host, now["kind"]), set())
+                pids = self._pids.setdefault((host, now.kind), set())
                 if len(pids) <= MAX_RESTARTS:
-                    pids.add(now["pid"])
-                if now["pid"] in pids:
-                    name, size = ACTIVITIES[now["kind"]], format_bytes(now["bytes"])
+                    pids.add(now.pid)
+                if now.pid in pids:
+                    name, size = ACTIVITIES[now.kind], format_bytes(now.moved)
                     yield Text(f"{name.en} on {host}, {size} of I/O", f"{host}：{name.zh}，已读写 {size}")
 
 
 def watch_servers(
     keys: ProbeCredentials,
-    hosts: CommandRunner | None,
+    hosts: HostConnections | None,
     servers: Sequence[Host],
     watched: Sequence[Host],
     note: Callable[[Text], None],
@@ -206,8 +203,6 @@ def watch_servers(
     return ProgressWatch(partial(sample_progress, ProbeClient(keys, RESPONSE_TIMEOUT_S), hosts, servers, watched), note)
 
 
-def _is_working(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
+def _is_working(before: Activity, now: Activity) -> bool:
     """Return whether a process made progress. An fsync moves no counted bytes, but shows as context switches."""
-    return bool(
-        now["bytes"] - before["bytes"] >= MIN_BYTES or (now["on_disk"] and now["switches"] > before["switches"])
-    )
+    return now.moved - before.moved >= MIN_BYTES or (now.on_disk and now.switches > before.switches)

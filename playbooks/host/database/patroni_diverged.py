@@ -1,20 +1,12 @@
 """Counts and saves the transactions that a stopped server committed after its timeline forked from the primary's.
 
-The controller sends this file to hosts of any version, so it may import only the standard library.
-
-It runs on a database host as postgres, with the arguments `count|save BIN DATA HISTORY`, where HISTORY is the
-new primary's timeline history as JSON. It prints one JSON object. If the controller stops waiting, the call still
-completes; later calls print `busy` until then, and its result afterwards.
-
-`mark BIN DATA MARKER` stores the JSON that tells the host's catch-up service which WAL is saved (patroni_wal.py).
+It runs as postgres, and on hosts of any version: patroni_diverged_calls.py brings it along.
 """
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -63,7 +55,7 @@ stop
 
 
 class SaveError(Exception):
-    """Counting or saving the diverged transactions failed. `facts` holds the details that are sent back as JSON."""
+    """Counting or saving failed. `facts` has the message, and the bytes `needed` and `free`."""
 
     def __init__(self, error: str, **facts: int) -> None:
         super().__init__(error)
@@ -281,40 +273,3 @@ def answer_request(server: StoppedServer, verb: str, remote: TimelineAncestry, f
         counted = {**server.count(remote), "digest": digest, "remote": json.dumps(remote)}
         cache.write_text(json.dumps(counted))
     return server.save(counted, target) if verb == "save" else counted
-
-
-def main(verb: str, programs: str, data: str, payload: str) -> dict[str, Any]:
-    """Handle one `count`, `save` or `mark` request while holding a lock, and return the JSON response.
-
-    A failure is stored in a file and returned by the next call, because the current caller may have timed out.
-    """
-    os.umask(0o077)
-    folder = Path(data).parents[1] / "diverged"
-    folder.mkdir(exist_ok=True)
-    failure = folder / ".failure"
-    with (folder / ".lock").open("w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return {"busy": True}
-        if not failure.exists():
-            server = StoppedServer(Path(programs), Path(data), lock.fileno())
-            try:
-                if verb == "mark":
-                    (folder / ".saved").write_text(payload)
-                    server.run("sync", folder / ".saved", folder)
-                    return {}
-                return answer_request(server, verb, [(one, at) for one, at in json.loads(payload)], folder)
-            except (SaveError, OSError) as error:
-                facts = error.facts if isinstance(error, SaveError) else {"error": str(error)}
-                if "needed" in facts:  # Lack of space is detected immediately, and a full disk could not store it.
-                    return facts
-                failure.write_text(json.dumps(facts))
-                return {"busy": True}
-        text = failure.read_text()
-        failure.unlink()
-        return dict(json.loads(text or '{"error": "the disk is full"}'))
-
-
-if __name__ == "__main__":
-    print(json.dumps(main(*sys.argv[1:])))

@@ -10,7 +10,7 @@ from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any
 
-from dr_drills.faults.host_agent import HostFaults
+from playbooks.host.faults import ExpireFault, FaultCall, HostFaults
 
 CONNECTION = "10.252.0.9 40000 10.89.0.5 22"
 
@@ -32,8 +32,8 @@ class SimulatedHost:
         self.timers: dict[str, Sequence[str]] = {}
         self.failing: set[str] = set()
 
-    def ask(self, operation: str, **arguments: Any) -> Any:
-        return self.agent.answer(operation, json.loads(json.dumps(arguments)))
+    def ask(self, call: FaultCall[Any]) -> Any:
+        return self.agent.answer(call)
 
     def start(self, name: str, enablement: str = "") -> None:
         unit = self.units.setdefault(name, SimulatedUnit())
@@ -60,8 +60,8 @@ class SimulatedHost:
 
     def fire_timers(self) -> None:
         for name, argv in list(self.timers.items()):
-            assert Path(argv[-3]).is_file()
-            self.ask(argv[-2], fault_id=argv[-1])
+            assert Path(argv[-2]).is_file()
+            self.ask(ExpireFault(argv[-1]))
             del self.timers[name]
 
     def close(self) -> None:

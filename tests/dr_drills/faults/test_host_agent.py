@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -12,10 +13,19 @@ from types import SimpleNamespace
 import pytest
 
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_DROP_IN
-from dr_drills.faults import host_agent
 from dr_drills.faults.effects import HOST_EFFECTS
-from dr_drills.faults.host_agent import BOOT_CHECK_MARKER, PLAN_STOP_DROP_IN, FaultRefused, Record
+from dr_drills.faults.injector import build_expiry_program
 from govcloud.polling import wait_until
+from playbooks.host.faults import (
+    BOOT_CHECK_MARKER,
+    PLAN_STOP_DROP_IN,
+    FaultRefused,
+    InspectFault,
+    ListFaults,
+    RemoveFault,
+    RenewFault,
+    SetFault,
+)
 from tests.dr_drills.faults.simulated_host import CONNECTION, SimulatedHost
 from topology.derived.service_units import DATABASE_HOMES
 
@@ -34,23 +44,15 @@ def host(tmp_path: Path) -> Iterator[SimulatedHost]:
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     fake = SimpleNamespace(now=time.monotonic())
-    monkeypatch.setattr(host_agent, "time", SimpleNamespace(monotonic=lambda: fake.now))
+    monkeypatch.setattr("playbooks.host.faults.time", SimpleNamespace(monotonic=lambda: fake.now))
     return fake
 
 
 def set_fault(host: SimulatedHost, fault: str, owner: str = "us", connection: str = CONNECTION) -> None:
     effect = HOST_EFFECTS[fault]
-    record: Record = {
-        "id": fault,
-        "key": [fault],
-        "owner": owner,
-        "lease_s": LEASE_S,
-        "action": effect.action,
-        "renewal": "",
-    }
-    record |= {"homes": DATABASE_HOMES}
-    host.ask("set", record=record, connection=connection, rules="", patterns=effect.units, program="")
-    assert wait_until(lambda: not host.ask("inspect", fault_id=fault)["pending"], 5.0, 0.01)
+    call = SetFault(fault, [fault], owner, LEASE_S, effect.action, effect.units, DATABASE_HOMES, connection, "", "", "")
+    host.ask(call)
+    assert wait_until(lambda: not host.ask(InspectFault(fault)).pending, 5.0, 0.01)
 
 
 def create(path: Path) -> Path:
@@ -66,18 +68,37 @@ def test_timer_undoes_the_fault_only_after_the_renewed_lease(
     """A timer that fires early fails, so that systemd tries again. Nothing is left afterwards."""
     set_fault(host, fault)
     clock.now += LEASE_S - 1
-    host.ask("renew", fault_id=fault)
+    host.ask(RenewFault(fault))
     clock.now += LEASE_S - 1
     with pytest.raises(FaultRefused):
         host.fire_timers()
     assert host.read_state(PATRONI) == ("T" if "freeze" in fault else "")
 
     clock.now += 2
-    assert host.ask("list") == [[fault]]
+    assert host.ask(ListFaults()) == [[fault]]
     host.fire_timers()
 
     assert host.read_state(PATRONI) == "S"
     assert list((host.root / "run/govcloud-faults").iterdir()) == []
+
+
+def test_timers_program_ends_only_an_expired_fault(host: SimulatedHost, clock: SimpleNamespace) -> None:
+    """It runs as on a host: without the package, and here with a substitute for nft."""
+    program, tools = host.root / "expire.py", host.root / "tools"
+    create(tools / "nft").write_text("#!/bin/sh\n")
+    (tools / "nft").chmod(0o755)
+    text = build_expiry_program().replace('Path("/")', f'Path("{host.root}")')
+    program.write_text(text.replace("/usr/sbin:/usr/bin:/sbin:/bin", str(tools)))
+    argv = ("/usr/bin/python3", "-I", "-S", program, "freeze-service")
+    set_fault(host, "freeze-service")
+    early = subprocess.run(argv, capture_output=True, text=True, timeout=60, check=False)
+    assert ("FaultRefused" in early.stderr, early.returncode, host.read_state(PATRONI)) == (True, 1, "T")
+
+    clock.now -= LEASE_S
+    host.ask(RenewFault("freeze-service"))
+    subprocess.run(argv, timeout=60, check=True)
+
+    assert (host.read_state(PATRONI), host.ask(ListFaults())) == ("S", [])
 
 
 def test_late_renewal_does_not_revive_a_fault(host: SimulatedHost, clock: SimpleNamespace) -> None:
@@ -86,8 +107,8 @@ def test_late_renewal_does_not_revive_a_fault(host: SimulatedHost, clock: Simple
     clock.now += LEASE_S + 1
 
     with pytest.raises(FaultRefused):
-        host.ask("renew", fault_id="cut")
-    assert host.ask("list") == []
+        host.ask(RenewFault("cut"))
+    assert host.ask(ListFaults()) == []
 
 
 @pytest.mark.parametrize("fault", ["power", "stop-database", "stop-service", "crash-database"])
@@ -132,7 +153,7 @@ def test_power_kills_everything_and_restarts_only_what_a_boot_would(host: Simula
     set_fault(host, "power")
     assert [name for name in host.units if host.read_state(name)] == ["ssh.service"]
 
-    assert host.ask("remove", fault_id="power") == []
+    assert host.ask(RemoveFault("power")) == []
     assert killed
     assert killed.returncode == -signal.SIGKILL
     assert {name for name in host.units if host.read_state(name)} == {PATRONI, "ssh.service", "govcloud-catchup.timer"}
@@ -143,14 +164,14 @@ def test_renewal_holds_a_powered_off_host_down_but_reports_a_started_service(hos
     """Nobody can start a service on a host that is off. Someone who starts a stopped service ends the fault."""
     set_fault(host, "power")
     host.start(PATRONI)
-    host.ask("renew", fault_id="power")
+    host.ask(RenewFault("power"))
     assert host.read_state(PATRONI) == ""
-    host.ask("remove", fault_id="power")
+    host.ask(RemoveFault("power"))
 
     set_fault(host, "stop-service")
     host.start(PATRONI)
     with pytest.raises(FaultRefused):
-        host.ask("renew", fault_id="stop-service")
+        host.ask(RenewFault("stop-service"))
     assert host.read_state(PATRONI) == "S"
 
 
@@ -169,7 +190,7 @@ def test_fault_ends_when_its_timer_is_removed(host: SimulatedHost) -> None:
     host.timers.clear()
 
     with pytest.raises(FaultRefused):
-        host.ask("renew", fault_id="stop-database")
+        host.ask(RenewFault("stop-database"))
     assert host.read_state(PATRONI) == "S"
 
 
@@ -180,7 +201,7 @@ def test_failed_undo_is_tried_again(host: SimulatedHost, clock: SimpleNamespace)
     host.failing = {"start"}
     with pytest.raises(FaultRefused):
         host.fire_timers()
-    assert host.ask("list") == [["stop-database"]]
+    assert host.ask(ListFaults()) == [["stop-database"]]
 
     host.failing = set()
     host.fire_timers()
@@ -196,10 +217,10 @@ def test_conflicting_or_pointless_faults_are_refused(host: SimulatedHost) -> Non
     for fault, owner in (("freeze-service", "them"), ("power", "us")):
         with pytest.raises(FaultRefused):
             set_fault(host, fault, owner)
-    host.ask("remove", fault_id="freeze-service", owner="them")
+    host.ask(RemoveFault("freeze-service", owner="them"))
     assert host.read_state(PATRONI) == "T"
 
-    host.ask("remove", fault_id="freeze-service")
+    host.ask(RemoveFault("freeze-service"))
     host.stop(PATRONI)
     with pytest.raises(FaultRefused):
         set_fault(host, "stop-database")

@@ -15,7 +15,6 @@ import pytest
 from dr_drills.drills.failover_tools import build_fleet
 from dr_drills.faults.active_fault import ActiveFault
 from dr_drills.faults.effects import FaultTargets
-from dr_drills.faults.host_agent import FaultRefused
 from dr_drills.faults.injector import HostFaultInjector
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import NoAnswer
@@ -23,6 +22,9 @@ from govcloud.polling import wait_until
 from govcloud.text import Text
 from inventories.fences import site_networks
 from inventories.hosts import build_host_registry
+from playbooks.host.calls import Call
+from playbooks.host.faults import FaultRefused
+from playbooks.host.tcp_probe import ProbeEndpoints
 from tests.dr_drills.faults.simulated_host import SimulatedHost
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
@@ -56,19 +58,17 @@ class SimulatedCloud:
     def list_cut(self) -> set[str]:
         return {name for name, host in self.hosts.items() if host.tables}
 
-    def call(self, host: str, operation: str, seconds: float, /, **arguments: Any) -> Any:
+    def call(self, host: str, call: Call[Any], seconds: float) -> Any:
         if host in self.silent | self.stopped:
             raise NoAnswer(Text("no answer", "没有应答"))
-        if operation == "probe":
+        if isinstance(call, ProbeEndpoints):
+            assert not call.counts_refusals
             cut = {load_targets().fleet.get_host(name).address for name in self.list_cut() - self.leaky}
-            return {end: 0.001 for end in arguments["endpoints"] if end.partition(":")[0] not in cut}
+            return {end: 0.001 for end in call.endpoints if end.partition(":")[0] not in cut}
         try:
-            return self.hosts[host].ask(operation, **arguments)
+            return self.hosts[host].ask(call)
         except FaultRefused as error:
             raise OutsideFailed(Text(str(error), str(error))) from error
-
-    def locate(self, address: str, port: int) -> None:
-        return None
 
     def close(self) -> None:
         pass
@@ -85,7 +85,9 @@ class SimulatedCloud:
 
 
 @pytest.fixture
-def cloud(tmp_path: Path) -> Iterator[SimulatedCloud]:
+def cloud(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimulatedCloud]:
+    """The hosts count as behind a jump host, so that this machine never probes their addresses."""
+    monkeypatch.setattr("dr_drills.faults.peers.is_forwarded", lambda _: True)
     made = SimulatedCloud({host.name: SimulatedHost(tmp_path / host.name) for host in load_targets().fleet.hosts})
     yield made
     for injector in made.injectors:

@@ -10,9 +10,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.faults import host_agent
-from dr_drills.faults.host_agent import FaultRefused
 from lab.commands import run_command
+from playbooks.host.faults import FaultRefused, ListFaults, RemoveFault, RenewFault
 from tests.dr_drills.faults.simulated_host import SimulatedHost
 from tests.dr_drills.faults.test_host_agent import LEASE_S, PATRONI, set_fault
 from tests.lab.hosts.test_disk_faults import mount_scratch_disk
@@ -41,15 +40,15 @@ def volume(host: SimulatedHost, tmp_path: Path) -> Iterator[Path]:
 def test_timer_ends_the_stall(host: SimulatedHost, volume: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The database keeps running throughout, and the blocked write completes."""
     set_fault(host, "disk-stall")
-    host.ask("renew", fault_id="disk-stall")
+    host.ask(RenewFault("disk-stall"))
     writer = subprocess.Popen(["touch", volume / "row"])
     with pytest.raises(subprocess.TimeoutExpired):
         writer.wait(0.5)
 
-    monkeypatch.setattr(host_agent, "time", SimpleNamespace(monotonic=lambda: time.monotonic() + LEASE_S))
+    monkeypatch.setattr("playbooks.host.faults.time", SimpleNamespace(monotonic=lambda: time.monotonic() + LEASE_S))
     host.fire_timers()
 
-    assert (writer.wait(10), host.read_state(PATRONI), host.ask("list")) == (0, "S", [])
+    assert (writer.wait(10), host.read_state(PATRONI), host.ask(ListFaults())) == (0, "S", [])
 
 
 def test_root_disk_is_never_stalled(host: SimulatedHost) -> None:
@@ -57,7 +56,7 @@ def test_root_disk_is_never_stalled(host: SimulatedHost) -> None:
     with pytest.raises(FaultRefused, match="not a volume"):
         set_fault(host, "disk-stall")
 
-    assert host.ask("remove", fault_id="disk-stall") == []
+    assert host.ask(RemoveFault("disk-stall")) == []
 
 
 def test_freeze_for_a_snapshot_is_left_alone(host: SimulatedHost, volume: Path) -> None:
@@ -65,7 +64,7 @@ def test_freeze_for_a_snapshot_is_left_alone(host: SimulatedHost, volume: Path) 
     run_command("fsfreeze", "--freeze", volume)
     with pytest.raises(FaultRefused, match="already frozen"):
         set_fault(host, "disk-stall")
-    host.ask("remove", fault_id="disk-stall")
+    host.ask(RemoveFault("disk-stall"))
 
     run_command("fsfreeze", "--unfreeze", volume)  # fails unless it is still frozen
 
@@ -76,6 +75,6 @@ def test_fault_lapses_if_someone_thaws_the_volume(host: SimulatedHost, volume: P
     run_command("fsfreeze", "--unfreeze", volume)
 
     with pytest.raises(FaultRefused, match="thawed"):
-        host.ask("renew", fault_id="disk-stall")
+        host.ask(RenewFault("disk-stall"))
 
     assert subprocess.Popen(["touch", volume / "row"]).wait(10) == 0

@@ -9,22 +9,13 @@ from typing import NamedTuple
 
 import topology
 from dr_drills.drills.failover_tools import build_fleet
-from dr_drills.repair.state import (
-    ETCD_UNIT,
-    PATRONI_UNIT,
-    CloudState,
-    DatabaseHostState,
-    HostReport,
-    HostState,
-    Repair,
-    RepairAction,
-    UnitState,
-)
+from dr_drills.repair.state import ETCD_UNIT, PATRONI_UNIT, CloudState, HostState, Repair, RepairAction
 from govcloud.text import Text
 from health.verdicts import CheckResult, Verdict
 from inventories.fleet import Host
 from inventories.hosts import build_host_registry
 from inventories.units import CHRONY_UNIT, list_units
+from playbooks.host.host_report import DatabaseHostState, HostReport, UnitState
 from tests.topology.planning.sites import DR, OPERATOR, SITES
 from tests.topology.planning.truth import SimulatedCloud
 from tests.topology.planning.walks import settle

@@ -10,22 +10,14 @@ from dr_drills.repair import client_probes
 from dr_drills.repair.diagnosis import diagnose_cloud
 from dr_drills.repair.observe import drop_untrusted_state
 from dr_drills.repair.progress import STALL_S, RecoveryProgress
-from dr_drills.repair.state import (
-    ETCD_UNIT,
-    CloudState,
-    DatabaseHostState,
-    HostReport,
-    HostState,
-    Repair,
-    RepairAction,
-    UnitState,
-)
+from dr_drills.repair.state import ETCD_UNIT, CloudState, HostState, Repair, RepairAction
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from health.probes.application_agent import InstanceReading, InstanceState
 from health.verdicts import CheckResult, Verdict
 from inventories.fleet import Host
 from inventories.units import list_units
+from playbooks.host.host_report import DatabaseHostState, HostReport, UnitState
 from tests.dr_drills.pretence import KEYS
 from tests.health.status.test_applications import EAST, TRACKER, build_cloud
 

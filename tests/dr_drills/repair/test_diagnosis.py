@@ -15,14 +15,12 @@ from dr_drills.repair.state import (
     PATRONI_UNIT,
     ClientImpact,
     CloudState,
-    DatabaseHostState,
-    HostReport,
     Repair,
     RepairAction,
     RepairFinding,
-    UnitState,
 )
 from health.verdicts import CheckResult, Verdict
+from playbooks.host.host_report import DatabaseHostState, HostReport, UnitState
 from tests.dr_drills.repair.model import SERVICE, SILENT, Failure, ModelCloud, get_host, list_failures
 from tests.topology.planning.sites import CITY, DR, SITES
 from tests.topology.planning.test_recovery import HEALTHY, STATES

@@ -6,7 +6,8 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from dr_drills.repair.progress import BOOT_TIMEOUT_S, STALL_S, RecoveryProgress
-from dr_drills.repair.state import CloudState, DatabaseHostState, FailedComponent, HostReport, HostState, RepairFinding
+from dr_drills.repair.state import CloudState, FailedComponent, HostState, RepairFinding
+from playbooks.host.host_report import DatabaseHostState, HostReport
 from tests.dr_drills.repair.model import SILENT, Failure, list_places
 
 HOST = list_places()[0]

@@ -6,7 +6,8 @@ import pytest
 
 from dr_drills.repair.diagnosis import diagnose_cloud
 from dr_drills.repair.progress import STALL_S, RecoveryProgress
-from dr_drills.repair.state import PATRONI_UNIT, ClientImpact, DatabaseHostState, UnitState
+from dr_drills.repair.state import PATRONI_UNIT, ClientImpact
+from playbooks.host.host_report import DatabaseHostState, UnitState
 from tests.dr_drills.repair.model import SERVICE, SILENT, ModelCloud, get_host
 from tests.topology.planning.test_recovery import STATES
 from topology.planning.cluster_state import Tristate

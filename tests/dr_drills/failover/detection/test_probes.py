@@ -13,6 +13,7 @@ from dr_drills.failover.detection.site_loss import is_site_lost
 from dr_drills.failover.detection.watch import SiteMonitor, SiteProbe
 from health.probes.http_client import ProbeClient
 from inventories.fleet import Fleet
+from playbooks.host.tcp_probe import ProbeEndpoints
 from tests.dr_drills import city
 from topology.planning.cluster_state import Tristate
 
@@ -25,10 +26,10 @@ class FakeHosts:
     """A command runner whose probes reach exactly the endpoints in `seen`."""
 
     def __init__(self, seen: Sequence[str]) -> None:
-        self.seen, self.asked = " ".join(seen), set[str]()
+        self.seen, self.asked = dict.fromkeys(seen, 0.001), set[str]()
 
-    def run(self, host: str, words: Sequence[str], seconds: float) -> str:
-        del words, seconds
+    def call(self, host: str, probe: ProbeEndpoints, seconds: float) -> dict[str, float]:
+        assert probe.counts_refusals
         self.asked.add(host)
         return self.seen
 

@@ -13,10 +13,10 @@ import pytest
 
 from dr_drills.evidence.run_log import RunLog
 from dr_drills.failover.executor import GUARD_TIMEOUT_S, PlanExecutor, PlanRequest
-from dr_drills.failover.hosts.activity import classify_process, list_activities, list_archiving
 from dr_drills.failover.observe.progress import ProgressSample, ProgressWatch, ReplayStatus
 from dr_drills.failover.step import BoundAction, run_step
 from govcloud.errors import GateRefused, OutcomeUnknown, OutsideFailed
+from playbooks.host.database.patroni_activity import Activity, classify_process, list_activities, list_archiving
 from tests.dr_drills.city import STANDBY, well
 from tests.dr_drills.drills.simulated_cloud import A_LOST, FAST, SERVICE, FakeStepResult, SimulatedCloud
 from tests.dr_drills.failover.actions.scripted import CONTEXT, FAILED_OVER, LOST, step
@@ -50,7 +50,7 @@ def list_advances(samples: Iterable[ProgressSample]) -> list[bool]:
 
 
 def rewinding(pid: int, size: int, switches: int = 0, *, on_disk: bool = False) -> ProgressSample:
-    process = {"kind": "rewind", "pid": pid, "bytes": size, "switches": switches, "on_disk": on_disk}
+    process = Activity("rewind", pid, size, switches, on_disk)
     return ProgressSample(activities={"db": [process]})
 
 
@@ -124,9 +124,9 @@ def test_real_process_is_listed_with_the_bytes_it_moved():
         process.stdin.write(b"x" * 30000)
         process.stdin.flush()
         process.stdout.read(30000)
-        (found,) = (activity for activity in list_activities(os.getuid(), "") if activity["pid"] == process.pid)
+        (found,) = (activity for activity in list_activities(os.getuid(), "") if activity.pid == process.pid)
 
-    assert (found["kind"], found["bytes"] >= 30000) == ("rewind", True)
+    assert (found.kind, found.moved >= 30000) == ("rewind", True)
 
 
 @pytest.mark.parametrize(("polls", "answer"), [(10**6, Tristate.YES), (0, Tristate.UNKNOWN)])
@@ -200,10 +200,10 @@ def test_flush_is_listed_with_the_writes_of_its_disk(tmp_path, monkeypatch):
     stat = tmp_path / f"{os.major(device)}:{os.minor(device)}/stat"
     stat.parent.mkdir()
     stat.write_text("1 0 8 0 5 0 6144 0")
-    monkeypatch.setattr("dr_drills.failover.hosts.activity.DISKS", tmp_path)
+    monkeypatch.setattr("playbooks.host.database.patroni_activity.DISKS", tmp_path)
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen(["sync", stat, "-"], executable="cat", **pipes) as process:
         process.stdout.read(1)
-        (found,) = (activity for activity in list_activities(os.getuid(), "") if activity["pid"] == process.pid)
+        (found,) = (activity for activity in list_activities(os.getuid(), "") if activity.pid == process.pid)
 
-    assert (found["kind"], found["bytes"]) == ("flush", 3 << 20)
+    assert (found.kind, found.moved) == ("flush", 3 << 20)

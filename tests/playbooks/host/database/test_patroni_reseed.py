@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import os
 import signal
 
 import pytest
 
-from dr_drills.failover.hosts.postgresql import build_script_command
+from playbooks.host.database.patroni_diverged_calls import CountDiverged, MarkSaved
 from playbooks.host.database.patroni_wal import LOSSLESS_FOLDER
 from playbooks.host.paths import PROGRAMS
 from playbooks.host.wal_names import parse_forks
@@ -19,6 +18,7 @@ from tests.playbooks.host.database.database_host import (
     run_as_postgres,
     wait_for,
 )
+from tests.playbooks.host.database.test_patroni_diverged import call_on_data
 
 pytestmark = pytest.mark.slow
 
@@ -46,12 +46,7 @@ def diverge(old: Instance, new: Instance) -> dict:
     old.query("CREATE TABLE diverged ()")
     old.stop("immediate")
     reference = [[1, 0], [2, parse_forks((new.data / "pg_wal/00000002.history").read_text())[1]]]
-    return {"reference": reference, "tails": [request(old, "count", reference)["tail"]]}
-
-
-def request(server: Instance, verb: str, payload: object) -> dict:
-    argv = (*build_script_command("diverged"), verb, PROGRAMS, server.data, json.dumps(payload))
-    return json.loads(run_as_postgres(*argv).stdout)
+    return {"reference": reference, "tails": [call_on_data(old.data, CountDiverged(reference)).tail]}
 
 
 def follow_after_failed_rewind(old: Instance, new: Instance, *statements: str) -> None:
@@ -76,9 +71,9 @@ def test_saved_standby_with_a_tablespace_is_reseeded() -> None:
 
         assert "left unchanged" in run_catchup(old)
         for wrong in ({"reference": [[1, 0], [2, 8]]}, {"tails": [marker["tails"][0] | {"sha256": "0"}]}):
-            request(old, "mark", marker | wrong)
+            call_on_data(old.data, MarkSaved(**marker | wrong))
             assert "left unchanged" in run_catchup(old)
-        request(old, "mark", marker)
+        call_on_data(old.data, MarkSaved(**marker))
         streams_from_diverged_peer = "c.is_healthy = c.keeps_streaming = lambda *_: True\n"
         assert not run_catchup(old, streams_from_diverged_peer + RESEED)
         assert "did not stop" in run_catchup(old, "c.systemctl = print\n" + RESEED)
@@ -96,7 +91,7 @@ def test_saved_standby_with_a_tablespace_is_reseeded() -> None:
 def test_commit_after_the_save_prevents_the_reseed() -> None:
     """Someone started the old primary by hand in between."""
     with replicated_pair("wal_keep_size = 512MB") as (old, new):
-        request(old, "mark", diverge(old, new))
+        call_on_data(old.data, MarkSaved(**diverge(old, new)))
         follow_after_failed_rewind(old, new, "CREATE TABLE unsaved ()")
 
         assert "left unchanged" in run_catchup(old)

@@ -1,7 +1,7 @@
-"""Sets, renews and removes drill faults on a host. It is sent over SSH, so it uses only the standard library.
+"""Sets, renews and removes drill faults on a host.
 
 Every fault has a lease. Firewall rules stop matching when their set elements time out, and a transient systemd timer
-runs this program with `expire` to restore the services. A reboot also removes a leased fault completely.
+runs `ExpireFault` to restore the services. A reboot also removes a leased fault completely.
 """
 
 from __future__ import annotations
@@ -11,16 +11,17 @@ import fcntl
 import json
 import os
 import signal
-import socket
 import subprocess
-import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from abc import abstractmethod
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from pathlib import Path
-from threading import Lock, Thread
 from typing import Any
+
+from playbooks.host.calls import Channel, Failed, Reply, ResidentCall
+from playbooks.host.files import replace_file
 
 Record = dict[str, Any]
 """A fault on this host: `id`, `key`, `owner`, `lease_s`, `deadline`, `timer`, `renewal`, `action`, `units`, `homes`."""
@@ -38,34 +39,106 @@ SUSPENDED_STATES = "TtDZX"
 """The states in /proc/PID/stat of a process that cannot run. One in disk sleep is suspended as soon as it wakes."""
 
 
-class FaultRefused(Exception):
-    """Raised when the fault agent cannot carry out a request. The message is sent back to the govcloud process."""
+class FaultRefused(Failed):
+    """A fault cannot be set, renewed or ended as requested."""
+
+
+@dataclass(frozen=True)
+class FaultEffect:
+    """The parts of a fault that have not taken effect yet, and how many packets it has dropped."""
+
+    pending: list[str]
+    dropped: int
+
+
+class FaultCall(ResidentCall[Reply]):
+    """A request about the faults of a host."""
+
+    failures = (OSError, subprocess.TimeoutExpired)
+
+    def run(self, _: Channel, /) -> Reply:
+        return HostFaults(os.environ["SSH_CONNECTION"]).answer(self)
+
+    @abstractmethod
+    def apply(self, faults: HostFaults, /) -> Reply: ...
+
+
+@dataclass(frozen=True)
+class DescribeSession(FaultCall[str]):
+    """Asks for the $SSH_CONNECTION of the session that carries this call. It fails on a host without nftables."""
+
+    def apply(self, faults: HostFaults, /) -> str:
+        return faults.describe_session()
+
+
+@dataclass(frozen=True)
+class SetFault(FaultCall[None]):
+    """Loads `rules`, which exempt the session `connection`, and applies `action` to the units that match `patterns`.
+
+    `renewal` is the nftables script that extends the rules' lease, `program` the source that the timer runs with the
+    fault's ID, and `homes` has the directory of each database's unit. Without `lease_s`, the call only records a fault
+    of another host, and that record stays until it is removed.
+    """
+
+    fault_id: str
+    key: Sequence[str]
+    owner: str
+    lease_s: float
+    action: str
+    patterns: Sequence[str]
+    homes: Mapping[str, str]
+    connection: str
+    rules: str
+    renewal: str
+    program: str
+
+    def apply(self, faults: HostFaults, /) -> None:
+        faults.inject(self)
+
+
+@dataclass(frozen=True)
+class RenewFault(FaultCall[None]):
+    fault_id: str
+
+    def apply(self, faults: HostFaults, /) -> None:
+        faults.renew(self.fault_id)
+
+
+@dataclass(frozen=True)
+class InspectFault(FaultCall[FaultEffect]):
+    fault_id: str
+
+    def apply(self, faults: HostFaults, /) -> FaultEffect:
+        return faults.inspect(self.fault_id)
+
+
+@dataclass(frozen=True)
+class RemoveFault(FaultCall[list[str]]):
+    fault_id: str
+    owner: str = ""
+
+    def apply(self, faults: HostFaults, /) -> list[str]:
+        return faults.remove(self.fault_id, self.owner)
+
+
+@dataclass(frozen=True)
+class ExpireFault(FaultCall[None]):
+    fault_id: str
+
+    def apply(self, faults: HostFaults, /) -> None:
+        faults.expire(self.fault_id)
+
+
+@dataclass(frozen=True)
+class ListFaults(FaultCall[list[list[str]]]):
+    def apply(self, faults: HostFaults, /) -> list[list[str]]:
+        return faults.list_active()
 
 
 def run_tool(argv: Sequence[str], stdin: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         argv, input=stdin, capture_output=True, text=True, timeout=TOOL_TIMEOUT_S, env=ENVIRONMENT, check=False
     )
-
-
-def probe_endpoints(endpoints: Sequence[str], seconds: float) -> dict[str, float]:
-    """Return the connection time of each `address:port` that accepts a connection.
-
-    A refusal does not count, because a fence on the probing host produces one too.
-    """
-
-    def connect(endpoint: str) -> float | None:
-        address, _, port = endpoint.rpartition(":")
-        began = time.monotonic()
-        try:
-            socket.create_connection((address, int(port)), seconds).close()
-        except OSError:
-            return None
-        return time.monotonic() - began
-
-    with ThreadPoolExecutor(max(1, len(endpoints))) as pool:
-        times = dict(zip(endpoints, pool.map(connect, endpoints), strict=True))
-    return {endpoint: taken for endpoint, taken in times.items() if taken is not None}
 
 
 class HostFaults:
@@ -78,50 +151,45 @@ class HostFaults:
         self._connection, self._root, self._run = connection, root, run
         self._leased, self._lasting = root / "run/govcloud-faults", root / "var/lib/govcloud/faults"
 
-    def answer(self, operation: str, arguments: dict[str, Any]) -> Any:
-        """Carry out one request of the controller. Raises FaultRefused."""
-        if operation == "probe":
-            return probe_endpoints(**arguments)
-        operations: dict[str, Callable[..., Any]] = {
-            "describe": self._describe,
-            "set": self._set,
-            "renew": self._renew,
-            "inspect": self._inspect,
-            "remove": self._remove,
-            "expire": self._expire,
-            "list": self._list,
-        }
+    def answer(self, call: FaultCall[Reply]) -> Reply:
+        """Carry out one call at a time, whether a controller or the timer makes it. Raises FaultRefused."""
         self._leased.mkdir(mode=0o700, parents=True, exist_ok=True)
         with _open_folder(self._leased) as folder:
             fcntl.flock(folder, fcntl.LOCK_EX)
-            return operations[operation](**arguments)
+            return call.apply(self)
 
-    def _describe(self) -> dict[str, str]:
+    def describe_session(self) -> str:
         self._call("nft", "--version")
-        return {"connection": self._connection}
+        return self._connection
 
-    def _set(self, record: Record, connection: str, rules: str, patterns: list[str], program: str) -> None:
-        """Inject a fault on this host.
-
-        A record without `lease_s` only documents a fault on another host, and stays until it is removed.
-        """
-        if connection != self._connection:
+    def inject(self, fault: SetFault) -> None:
+        if fault.connection != self._connection:
             raise FaultRefused("the SSH session changed, so the rules would cut it off")
         for other in self._read_all():
             if _has_expired(other):
                 self._undo(other)
-            elif other["id"] == record["id"] and other["owner"] == record["owner"]:
+            elif other["id"] == fault.fault_id and other["owner"] == fault.owner:
                 return
-            elif other["id"] == record["id"] or (other["action"] and record["action"]):
+            elif other["id"] == fault.fault_id or (other["action"] and fault.action):
                 raise FaultRefused(f"another fault is already active: {' '.join(other['key'])}")
-        record = {**record, "units": {}, "timer": f"{UNIT_PREFIX}{record['id']}-{os.urandom(3).hex()}"}
+        record: Record = {
+            "id": fault.fault_id,
+            "key": fault.key,
+            "owner": fault.owner,
+            "lease_s": fault.lease_s,
+            "action": fault.action,
+            "homes": fault.homes,
+            "renewal": fault.renewal,
+            "units": {},
+            "timer": f"{UNIT_PREFIX}{fault.fault_id}-{os.urandom(3).hex()}",
+        }
         self._extend_lease(record)
-        if rules:
-            self._call("nft", "-f", "-", stdin=rules)
-        if record["lease_s"]:
-            self._arm_timer(record, program)
-        if record["action"]:  # Processes are touched only once the timer and the record that undo it exist.
-            record["units"] = self._find_running_units(patterns)
+        if fault.rules:
+            self._call("nft", "-f", "-", stdin=fault.rules)
+        if fault.lease_s:
+            self._arm_timer(record, fault.program)
+        if fault.action:  # Processes are touched only once the timer and the record that undo it exist.
+            record["units"] = self._find_running_units(fault.patterns)
             record["pids"] = self._list_pids(record)
             if not record["pids"]:
                 raise FaultRefused("none of the services that the fault targets is running")
@@ -135,7 +203,7 @@ class HostFaults:
             *("systemd-run", "--quiet", "--collect", f"--unit={record['timer']}", f"--on-active={record['lease_s']}"),
             *("--timer-property=AccuracySec=100ms", "--description=Ends a govcloud drill fault"),
             *("--property=Restart=on-failure", "--property=RestartSec=1", "--property=StartLimitIntervalSec=0"),
-            *("/usr/bin/python3", "-I", "-S", str(path), "expire", record["id"]),
+            *("/usr/bin/python3", "-I", "-S", str(path), record["id"]),
         )
 
     def _apply_action(self, record: Record) -> None:
@@ -166,7 +234,7 @@ class HostFaults:
                     return False
                 raise
 
-    def _renew(self, fault_id: str) -> None:
+    def renew(self, fault_id: str) -> None:
         """Extend a fault's lease. Raises FaultRefused if the lease has already expired."""
         record = self._require_live(fault_id)
         self._extend_lease(record)
@@ -186,8 +254,7 @@ class HostFaults:
         if record["action"] == "stop" and (started := self._list_started(record)):
             raise FaultRefused(f"someone started {', '.join(started)}")
 
-    def _inspect(self, fault_id: str) -> dict[str, Any]:
-        """Return the parts of a fault that have not taken effect yet, and how many packets it has dropped."""
+    def inspect(self, fault_id: str) -> FaultEffect:
         record = self._require_live(fault_id)
         pending, dropped = self._list_unaffected(record), 0
         if record["renewal"]:
@@ -196,9 +263,9 @@ class HostFaults:
             dropped = sum(entry["counter"]["packets"] for entry in listed if "counter" in entry)
             if not any(entry.get("set", {}).get("elem") for entry in listed):
                 pending.append("firewall rules")
-        return {"pending": pending, "dropped": dropped, "units": sorted(record["units"])}
+        return FaultEffect(pending, dropped)
 
-    def _remove(self, fault_id: str, owner: str = "") -> list[str]:
+    def remove(self, fault_id: str, owner: str) -> list[str]:
         """Undo a fault; return the units, processes and nftables tables that are still affected.
 
         If `owner` is given, a fault that another owner injected is left in place.
@@ -215,13 +282,13 @@ class HostFaults:
         remaining += [f"process {pid}" for pid in self._list_pids(record) if _read_process_state(pid) == "T"]
         return [*remaining, *({build_table_name(fault_id)} & set(self._call("nft", "list", "tables").split()))]
 
-    def _expire(self, fault_id: str) -> None:
+    def expire(self, fault_id: str) -> None:
         if record := self._read(fault_id):
             if not _has_expired(record):
                 raise FaultRefused("the lease has not run out yet")
             self._undo(record)
 
-    def _list(self) -> list[list[str]]:
+    def list_active(self) -> list[list[str]]:
         """Return the active faults. An expired fault is still listed until its services have been restored."""
         return [record["key"] for record in self._read_all() if record["units"] or not _has_expired(record)]
 
@@ -249,7 +316,7 @@ class HostFaults:
             return False
         return bool(before["restarts"]) and now.get("UnitFileState") == before["enablement"]
 
-    def _find_running_units(self, patterns: list[str]) -> dict[str, dict[str, Any]]:
+    def _find_running_units(self, patterns: Sequence[str]) -> dict[str, dict[str, Any]]:
         return {
             name: {
                 "cgroup": unit.get("ControlGroup", ""),
@@ -317,13 +384,7 @@ class HostFaults:
         return (self._leased if record["lease_s"] else self._lasting) / f"{record['id']}.json"
 
     def _write(self, record: Record) -> None:
-        path = self._locate(record)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        with path.with_suffix(".new").open("w", encoding="utf-8") as file:
-            file.write(json.dumps(record))
-            file.flush()
-            os.fsync(file.fileno())
-        path.with_suffix(".new").replace(path)
+        replace_file(self._locate(record), json.dumps(record))
 
     def _read(self, fault_id: str) -> Record | None:
         return next((record for record in self._read_all() if record["id"] == fault_id), None)
@@ -366,34 +427,3 @@ def _read_process_state(pid: int) -> str:
         return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0].decode()
     except (OSError, IndexError):
         return "X"
-
-
-def serve_requests(faults: HostFaults) -> None:
-    """Answer the JSON requests on stdin in the protocol of `SshConnection`. A request past its deadline is dropped."""
-    lock = Lock()
-
-    def send(response: dict[str, Any]) -> None:
-        with lock:
-            sys.stdout.write(json.dumps(response) + "\n")
-            sys.stdout.flush()
-
-    def answer(request: dict[str, Any]) -> None:
-        try:
-            result = faults.answer(request["words"][0], json.loads(request["stdin"]))
-        except (FaultRefused, OSError, subprocess.TimeoutExpired) as error:
-            send({"id": request["id"], "code": 1, "out": "", "err": str(error)})
-        else:
-            send({"id": request["id"], "code": 0, "out": json.dumps(result), "err": ""})
-
-    send({"clock": time.monotonic()})
-    for line in sys.stdin:
-        request = json.loads(line)
-        if request["until"] > time.monotonic():
-            Thread(target=answer, args=(request,)).start()
-
-
-if __name__ == "__main__":
-    if sys.argv[1] == "expire":
-        HostFaults().answer("expire", {"fault_id": sys.argv[2]})
-    else:
-        serve_requests(HostFaults(sys.argv[2]))

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -15,17 +13,37 @@ from typing import Any
 
 import pytest
 
-from dr_drills.failover.hosts.postgresql import build_script_command
+from playbooks.controller.calls import CallFailed, decode_reply, encode_call, read_loader
+from playbooks.controller.host_package import read_needed_sources
 from playbooks.host.database.patroni_diverged import find_fork, parse_lsn
+from playbooks.host.database.patroni_diverged_calls import (
+    BUSY,
+    NO_SPACE,
+    NOT_SAVED,
+    CountDiverged,
+    Divergence,
+    DivergenceCall,
+)
 
 PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/none"))
 ACCOUNT: dict[str, Any] = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}
 
 
-def run(*argv: str | Path, check: bool = True) -> subprocess.CompletedProcess[str]:
-    done = subprocess.run(argv, capture_output=True, text=True, timeout=120, check=False, cwd="/", **ACCOUNT)
+def run(*argv: str | Path, check: bool = True, stdin: str = "") -> subprocess.CompletedProcess[str]:
+    done = subprocess.run(
+        argv, input=stdin, capture_output=True, text=True, timeout=120, check=False, cwd="/", **ACCOUNT
+    )
     assert not (check and done.returncode), done.stderr
     return done
+
+
+def call_on_data(data: Path, call: DivergenceCall[Any], reserve: str = "1 << 20") -> Any:
+    """Send a call with its code, as to a host without the package whose data directory is `data`."""
+    sources = dict(read_needed_sources(type(call).__module__))
+    sources["playbooks.host.paths"] += f'PROGRAMS, DATA = Path("{PROGRAMS}"), Path("{data}")\n'
+    sources["playbooks.host.database.patroni_diverged"] += f"RESERVED_BYTES = {reserve}\n"
+    order = encode_call(call, sources, is_supervised=False).decode()
+    return decode_reply("db-1", call, run(call.interpreter, "-I", "-c", read_loader(), stdin=order).stdout)
 
 
 @dataclass
@@ -39,14 +57,8 @@ class CrashedServer:
     def data(self) -> Path:
         return self.folder / "15/main"
 
-    def request(self, verb: str, remote: list[tuple[int, int]], reserve: str = "1 << 20") -> dict[str, Any]:
-        """Run the program as the controller does, until it is no longer busy."""
-        python, *options, source = build_script_command("diverged")
-        source = source.replace("RESERVED_BYTES = 1 << 30", f"RESERVED_BYTES = {reserve}")
-        python = shutil.which(python, path="/usr/bin") or sys.executable
-        argv = (python, *options, source, verb, PROGRAMS, self.data, json.dumps(remote))
-        answer: dict[str, Any] = json.loads(run(*argv).stdout)
-        return json.loads(run(*argv).stdout) if answer.get("busy") else answer
+    def request(self, verb: str, remote: list[tuple[int, int]], reserve: str = "1 << 20") -> Divergence:
+        return call_on_data(self.data, CountDiverged([list(one) for one in remote], saves=verb == "save"), reserve)
 
     def fork_at(self, mark: int) -> list[tuple[int, int]]:
         """Return the history of a DR site that was promoted at a mark; the first mark lies on timeline 1."""
@@ -100,9 +112,9 @@ def test_commits_beyond_the_fork_are_counted_across_timelines(server: CrashedSer
     """Three commits follow the first mark; only an aborted transaction follows the last commit."""
     early, late = server.request("count", server.fork_at(0)), server.request("count", server.fork_at(2))
 
-    assert (early["transactions"], early["exact"]) == (3, True)
-    assert (late["transactions"], late["exact"]) == (0, True)
-    assert early["wal_bytes"] - late["wal_bytes"] == server.marks[2] - server.marks[0]
+    assert (early.transactions, early.exact) == (3, True)
+    assert (late.transactions, late.exact) == (0, True)
+    assert early.wal_bytes - late.wal_bytes == server.marks[2] - server.marks[0]
 
 
 def test_server_behind_the_fork_has_nothing_to_save(server: CrashedServer) -> None:
@@ -110,7 +122,7 @@ def test_server_behind_the_fork_has_nothing_to_save(server: CrashedServer) -> No
     *common, (timeline, _) = server.fork_at(2)
     counted = server.request("count", [*common, (timeline, 1 << 32)])
 
-    assert (counted["transactions"], counted["wal_bytes"], counted["exact"]) == (0, 0, True)
+    assert (counted.transactions, counted.wal_bytes, counted.exact) == (0, 0, True)
 
 
 def test_count_is_not_exact_when_wal_after_the_fork_is_gone(server: CrashedServer) -> None:
@@ -118,15 +130,14 @@ def test_count_is_not_exact_when_wal_after_the_fork_is_gone(server: CrashedServe
     for segment in (server.data / "pg_wal").glob(f"*{server.marks[0] >> 20:016X}"):
         segment.unlink()
 
-    assert not server.request("count", server.fork_at(0))["exact"]
+    assert not server.request("count", server.fork_at(0)).exact
 
 
 def test_saved_copy_is_queryable_read_only_and_survives_a_wipe(server: CrashedServer) -> None:
     """It has every committed row, is made once, and is still reported when the original is gone."""
     control, remote = (server.data / "global/pg_control").read_bytes(), server.fork_at(0)
     saved = server.request("save", remote)
-    assert "error" not in saved, saved
-    query = (Path(saved["path"]) / "query", "-U", "postgres", "-Atc")
+    query = (Path(saved.path) / "query", "-U", "postgres", "-Atc")
 
     assert run(*query, "select id from receipts order by 1").stdout.split() == ["1", "2", "3", "4"]
     assert "read-only" in run(*query, "delete from receipts", check=False).stderr
@@ -138,9 +149,11 @@ def test_saved_copy_is_queryable_read_only_and_survives_a_wipe(server: CrashedSe
 
 def test_save_without_space_reports_the_sizes_and_copies_nothing(server: CrashedServer) -> None:
     """The disk is not filled."""
-    answer = server.request("save", server.fork_at(0), reserve="1 << 60")
+    with pytest.raises(CallFailed) as failed:
+        server.request("save", server.fork_at(0), reserve="1 << 60")
 
-    assert answer["needed"] > answer["free"]
+    needed, free = map(int, failed.value.detail.split())
+    assert (failed.value.cause, needed > free) == (NO_SPACE, True)
     assert not list((server.folder / "diverged").glob("[!.]*"))
 
 
@@ -148,7 +161,10 @@ def test_copy_that_cannot_be_recovered_is_an_error(server: CrashedServer) -> Non
     """A copy that cannot be queried does not count as saved."""
     shutil.rmtree(server.data / "base/1")
 
-    assert "error" in server.request("save", server.fork_at(0))
+    for cause in (BUSY, NOT_SAVED):
+        with pytest.raises(CallFailed) as failed:
+            server.request("save", server.fork_at(0))
+        assert failed.value.cause == cause
     assert not list((server.folder / "diverged").glob("[!.]*"))
 
 

@@ -1,20 +1,20 @@
 """Lists long-running PostgreSQL work on a host, such as a rewind or a base backup, with its I/O counters.
 
 Routine work, such as a timed checkpoint or the replay of a running standby, is left out: it never ends on a busy
-server, so it would make a stuck failover step look as if it were progressing. This script is sent to hosts, so it uses
-only the standard library.
+server, so it would make a stuck failover step look as if it were progressing.
 """
 
 from __future__ import annotations
 
-import json
 import os
 import pwd
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+
+from playbooks.host.calls import Channel, ResidentCall
 
 PROGRAMS = {
     "pg_rewind": "rewind",
@@ -30,6 +30,23 @@ DISKS = Path("/sys/dev/block")
 AWAITS_CHECKPOINT = re.compile(r"^postgres: .* (CHECKPOINT|BASE_BACKUP|waiting for checkpoint)\b")
 STATUS_LINE = 7
 SEGMENT_BYTES = 16 << 20
+
+
+@dataclass(frozen=True)
+class Activity:
+    """A process's `kind` of work, the bytes it has moved, its context switches, and whether it waits for a disk."""
+
+    kind: str
+    pid: int
+    moved: int
+    switches: int = 0
+    on_disk: bool = False
+
+
+@dataclass(frozen=True)
+class ListActivities(ResidentCall[list[Activity]]):
+    def run(self, _: Channel, /) -> list[Activity]:
+        return [*list_activities(pwd.getpwnam("postgres").pw_uid, read_postmaster_status()), *list_archiving()]
 
 
 def classify_process(title: str, status: str, titles: Sequence[str]) -> str:
@@ -49,7 +66,7 @@ def classify_process(title: str, status: str, titles: Sequence[str]) -> str:
     return "checkpoint" if "checkpointer" in words[:3] and is_awaited else ""
 
 
-def list_activities(uid: int, status: str) -> Iterator[dict[str, Any]]:
+def list_activities(uid: int, status: str) -> Iterator[Activity]:
     """Yield the kind of work, pid and I/O counters of each process of user `uid` that does long-running work."""
     titles: dict[Path, str] = {}
     for process in Path("/proc").glob("[0-9]*"):
@@ -61,13 +78,9 @@ def list_activities(uid: int, status: str) -> Iterator[dict[str, Any]]:
             with suppress(OSError):
                 io, state = _read_fields(process / "io"), _read_fields(process / "status")
                 flushed = measure_flush(title) if title.startswith("sync ") else 0
-                yield {
-                    "kind": kind,
-                    "pid": int(process.name),
-                    "bytes": max(int(io["rchar"]), int(io["wchar"]), flushed),
-                    "switches": int(state["voluntary_ctxt_switches"]),
-                    "on_disk": state["State"].startswith("D"),
-                }
+                moved = max(int(io["rchar"]), int(io["wchar"]), flushed)
+                switches = int(state["voluntary_ctxt_switches"])
+                yield Activity(kind, int(process.name), moved, switches, state["State"].startswith("D"))
 
 
 def measure_flush(command: str) -> int:
@@ -80,7 +93,7 @@ def measure_flush(command: str) -> int:
     return sum(sectors.values()) * 512
 
 
-def list_archiving(root: Path = Path("/var/lib/postgresql")) -> Iterator[dict[str, Any]]:
+def list_archiving(root: Path = Path("/var/lib/postgresql")) -> Iterator[Activity]:
     """Yield the WAL that a stopped server has archived, while more is waiting.
 
     Patroni archives it before a rewind, with a new process for each file, so no process has a growing counter.
@@ -88,8 +101,7 @@ def list_archiving(root: Path = Path("/var/lib/postgresql")) -> Iterator[dict[st
     for data in root.glob("*/main"):
         suffixes = [file.suffix for file in data.glob("pg_wal/archive_status/*")]
         if ".ready" in suffixes and not (data / "postmaster.pid").exists():
-            archived = suffixes.count(".done") * SEGMENT_BYTES
-            yield {"kind": "archive", "pid": 0, "bytes": archived, "switches": 0, "on_disk": False}
+            yield Activity("archive", 0, suffixes.count(".done") * SEGMENT_BYTES)
 
 
 def read_postmaster_status() -> str:
@@ -103,7 +115,3 @@ def read_postmaster_status() -> str:
 def _read_fields(file: Path) -> dict[str, str]:
     lines = (line.partition(":") for line in file.read_text(errors="replace").splitlines())
     return {name: value.strip() for name, _, value in lines}
-
-
-if __name__ == "__main__":
-    print(json.dumps([*list_activities(pwd.getpwnam("postgres").pw_uid, read_postmaster_status()), *list_archiving()]))

@@ -1,18 +1,13 @@
-"""Tests the TCP probe, both imported and as a standalone script."""
-
 from __future__ import annotations
 
 import socket
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pytest
 
-from dr_drills.failover.detection import reach
-from dr_drills.failover.detection.probes import read_probe_script
+from playbooks.host.tcp_probe import ProbeEndpoints
 
 
 @contextmanager
@@ -35,24 +30,13 @@ def unresponsive_port() -> Iterator[str]:
             connection.close()
 
 
-@pytest.mark.slow
-def test_open_and_refused_ports_count_as_reachable() -> None:
-    """A refusal proves that the host is up, and an unresponsive port is waited for only until the timeout."""
+@pytest.mark.parametrize("counts_refusals", [True, False])
+def test_refused_port_counts_only_on_request_and_a_silent_one_never(*, counts_refusals: bool) -> None:
     with listening() as open_port, unresponsive_port() as unresponsive:
         with listening() as closed:
             pass
         began = time.monotonic()
-        reachable = reach.probe_tcp_targets([open_port, closed, unresponsive], 0.3)
+        reached = ProbeEndpoints([open_port, closed, unresponsive], 0.3, counts_refusals).run()
 
-        assert set(reachable) == {open_port, closed}
+        assert set(reached) == ({open_port, closed} if counts_refusals else {open_port})
         assert 0.25 < time.monotonic() - began < 1.0
-
-
-@pytest.mark.slow
-def test_probe_script_runs_with_plain_python() -> None:
-    """The hosts do not have govcloud installed."""
-    with listening() as open_port, unresponsive_port() as unresponsive:
-        argv = [sys.executable, "-I", "-S", "-c", read_probe_script(), "0.3", open_port, unresponsive]
-        done = subprocess.run(argv, capture_output=True, text=True, timeout=20, check=True, env={})
-
-    assert done.stdout.split() == [open_port]

@@ -4,13 +4,15 @@ import errno
 import itertools
 import os
 import socket
+import sys
 import time
 
 import pytest
 
-from dr_drills.repair import host_report
-from dr_drills.repair.host_report import list_suspended_units, measure_work
 from dr_drills.repair.progress import MIN_COPIED_BYTES
+from playbooks.host import host_report
+from playbooks.host.host_report import InspectHost, UnitState, list_suspended_units, measure_work
+from tests.playbooks.host.local_calls import LocalHosts
 
 DATA = "var/lib/postgresql/15/main"
 
@@ -87,6 +89,25 @@ def test_blocked_write_is_a_stall_unless_other_writes_complete(host, monkeypatch
     assert host_report.probe_volume(str(host), "") == fault
 
 
+def test_report_arrives_although_a_write_stays_blocked(tmp_path):
+    """A stalled write cannot be killed, so its process must not hold the call's output open."""
+    prelude = f"""
+import os, pathlib, time
+from playbooks.host import host_report as report
+report.STALL_S, report.PROBE_LOCK, report.METRICS = 0.3, pathlib.Path("{tmp_path}/lock"), pathlib.Path("{tmp_path}")
+report.run = lambda *_: "Id=etcd.service\\nLoadState=loaded\\nActiveState=inactive\\nSubState=dead\\nUnitFileState=enabled"
+report.count_completed_writes, report.read_certificate_end = lambda _: "7", lambda: 3 * 86400
+os.kill, os.fdatasync = lambda _pid, _signal: pathlib.Path("{tmp_path}/pid").write_text(str(_pid)), lambda _: time.sleep(60)
+"""
+    call, began = InspectHost(["etcd.service"], [], str(tmp_path), "", now=86400), time.monotonic()
+    report = LocalHosts(lambda: [sys.executable], prelude).call("db-1", call)
+    os.kill(int((tmp_path / "pid").read_text()), 9)
+
+    assert time.monotonic() - began < 50
+    assert report.units == {"etcd.service": UnitState("inactive", "dead")}
+    assert (list(report.volume_faults.values()), report.certificate_days) == (["disk-stalled"], 2)
+
+
 @pytest.mark.parametrize(("number", "faults"), [(errno.EIO, ["disk-failing"]), (errno.ENOSPC, [])])
 def test_write_error_is_a_fault_unless_the_volume_is_full(host, monkeypatch, number, faults):
     """A reboot does not help a full volume."""
@@ -97,7 +118,7 @@ def test_write_error_is_a_fault_unless_the_volume_is_full(host, monkeypatch, num
     monkeypatch.setattr(os, "fdatasync", fail)
     monkeypatch.setattr(host_report, "STALL_S", 30)
 
-    assert list(host_report.describe_disks([str(host)], str(host))["volume_faults"].values()) == faults
+    assert list(host_report.describe_disks([str(host)], str(host))[1].values()) == faults
 
 
 def test_database_hangs_if_it_is_silent_or_a_running_watch_says_so(host):

@@ -1,4 +1,4 @@
-"""Prints a host's units, disks, certificate, etcd member and database as JSON. Runs on the host and changes nothing."""
+"""Reports a host's units, disks, certificate, etcd member and database to `govcloud recover`. Changes nothing."""
 
 from __future__ import annotations
 
@@ -12,12 +12,14 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import time
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+
+from playbooks.host.calls import Call, Channel
 
 PROPERTIES = "Id,LoadState,ActiveState,SubState,UnitFileState,Type,Result,MainPID,ActiveEnterTimestampMonotonic"
 PATRONI, CATCHUP = "patroni.service", "govcloud-catchup.service"
@@ -30,12 +32,98 @@ COPYING = re.compile(
 )
 SEGMENT_BYTES = 16 << 20
 LINE_LENGTH = 200
+DAY_S = 86400
 STALL_S = 6.0
 """How long a write or a connection may take. The hosts' stall watch has the same limit."""
 VOLUME_ERRORS = frozenset({errno.EIO, errno.EUCLEAN, errno.EBADMSG, errno.ENXIO, errno.ENODEV})
 PROBE_LOCK = Path("/run/govcloud-volume-probe.lock")
 METRICS, METRICS_MAX_AGE_S = Path("/var/lib/prometheus/node-exporter"), 15.0
 POSTGRESQL_SOCKET, SSL_REQUEST = "/var/run/postgresql/.s.PGSQL.5432", bytes.fromhex("0000000804d2162f")
+
+
+@dataclass(frozen=True)
+class UnitState:
+    """A systemd unit: its ActiveState, SubState and UnitFileState, and its last log line unless it is running."""
+
+    active: str = "active"
+    sub: str = "running"
+    file: str = "enabled"
+    suspended: bool = False
+    log: str = ""
+
+    @property
+    def is_stopped(self) -> bool:
+        return self.active in {"inactive", "failed"}
+
+
+@dataclass(frozen=True)
+class DatabaseHostState:
+    """The state of PostgreSQL and Patroni on a host, beyond what its systemd units show.
+
+    `kept_down` means that a failover plan stopped and disabled Patroni. `boot_wait` is why the safety check at boot has
+    delayed Patroni, and `boot_wait_s` for how long. `replay_error` is a recent log line about a replication failure,
+    and `reseed_error` why the last re-seed was refused. `copied` has the bytes moved so far by each process that
+    rewinds, copies or replays. `hang` is `postgresql-hung`, `replication-hung` or empty.
+    """
+
+    running: bool = True
+    kept_down: bool = False
+    boot_wait: str = ""
+    boot_wait_s: float = 0.0
+    replay_error: str = ""
+    reseeding: bool = False
+    reseed_error: str = ""
+    copied: Mapping[str, int] = field(default_factory=dict)
+    hang: str = ""
+
+
+@dataclass(frozen=True)
+class HostReport:
+    """The state of a host's services, disks, certificate and database, collected over SSH.
+
+    `free_bytes` and `volume_faults`, the ids of findings such as `disk-stalled`, are by mount point.
+    `certificate_days` is the time until the certificate expires, negative once it has. `routes` has the content of
+    a proxy's route files, by name.
+    """
+
+    units: Mapping[str, UnitState]
+    free_bytes: Mapping[str, int] = field(default_factory=dict)
+    volume_faults: Mapping[str, str] = field(default_factory=dict)
+    certificate_days: float | None = None
+    etcd_has_data: bool | None = None
+    database: DatabaseHostState | None = None
+    routes: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class InspectHost(Call[HostReport]):
+    """Asks about the systemd `units`, the disks of `paths`, and the volume of the service's `data` directory.
+
+    `kept_down` is the drop-in file that blocks Patroni. `now` is the controller's time, as the host's may be wrong.
+    """
+
+    units: Sequence[str]
+    paths: Sequence[str]
+    data: str
+    kept_down: str
+    now: float
+    is_recovery = True
+
+    def run(self, _: Channel, /) -> HostReport:
+        units = show_units(list(dict.fromkeys([*self.units, *list_own_units(), CATCHUP])))
+        suspended = list_suspended_units()
+        free, faults = describe_disks(self.paths, self.data)
+        has_volume = not faults  # Even a read can block on a faulty volume.
+        shown = {name: row for name, row in units.items() if name in self.units or row.get("Type") != "oneshot"}
+        return HostReport(
+            units={name: describe_unit(row, suspended) for name, row in shown.items()},
+            free_bytes=free,
+            volume_faults=faults,
+            certificate_days=None if (end := read_certificate_end()) is None else (end - self.now) / DAY_S,
+            etcd_has_data=has_etcd_data() if has_volume else None,
+            database=describe_database(units, self.kept_down, has_volume=has_volume) if PATRONI in units else None,
+            routes={path.name: read_text(path).strip() for path in Path("/etc/govcloud").glob("route*")},
+        )
 
 
 def run(*argv: str) -> str:
@@ -77,14 +165,9 @@ def list_suspended_units(proc: Path = Path("/proc")) -> set[str]:
     return {unit for path in stopped for unit in re.findall(r"/([^/\n]+\.service)", read_text(path / "cgroup"))}
 
 
-def describe_unit(row: dict[str, str], suspended: set[str]) -> dict[str, Any]:
-    return {
-        "active": row["ActiveState"],
-        "sub": row["SubState"],
-        "file": row["UnitFileState"],
-        "suspended": row["Id"] in suspended,
-        "log": read_last_line(row["Id"]) if row["ActiveState"] in {"failed", "activating"} else "",
-    }
+def describe_unit(row: dict[str, str], suspended: set[str]) -> UnitState:
+    log = read_last_line(row["Id"]) if row["ActiveState"] in {"failed", "activating"} else ""
+    return UnitState(row["ActiveState"], row["SubState"], row["UnitFileState"], row["Id"] in suspended, log)
 
 
 def find_mount(path: str) -> tuple[str, str]:
@@ -119,7 +202,7 @@ def probe_volume(folder: str, device: str) -> str:
     # A thread in a stalled write would keep this process, and with it the SSH command, from ending.
     if not (child := os.fork()):
         try:
-            os.closerange(0, 3)
+            os.closerange(0, writer)  # The call ends only when no process has its output open.
             os.write(writer, write_block(folder).encode())
         finally:
             os._exit(0)
@@ -134,7 +217,7 @@ def probe_volume(folder: str, device: str) -> str:
     return "disk-stalled" if len(counts) == 1 or "volume-stalled" in list_watched_stalls() else ""
 
 
-def describe_disks(paths: list[str], data: str) -> dict[str, Any]:
+def describe_disks(paths: Sequence[str], data: str) -> tuple[dict[str, int], dict[str, str]]:
     """Return the free space and the faults by mount point. Only the directory `data`, if any, gets a test write."""
     free, faults = {}, {}
     mount, device = find_mount(data)
@@ -149,7 +232,7 @@ def describe_disks(paths: list[str], data: str) -> dict[str, Any]:
         free[mount] = found.f_bavail * found.f_frsize
         if found.f_flag & os.ST_RDONLY:
             faults[mount] = "disk-read-only"
-    return {"free_bytes": free, "volume_faults": faults}
+    return free, faults
 
 
 def list_watched_stalls() -> list[str]:
@@ -205,52 +288,22 @@ def measure_work(commands: dict[str, str], root: Path = Path("/")) -> dict[str, 
     return work | dict.fromkeys(flushing, -1024 * sum(map(int, unwritten)))
 
 
-def describe_database(units: dict[str, dict[str, str]], kept_down: str, *, has_volume: bool) -> dict[str, Any]:
+def describe_database(units: dict[str, dict[str, str]], kept_down: str, *, has_volume: bool) -> DatabaseHostState:
     patroni, catchup = units[PATRONI], units.get(CATCHUP, {})
     commands = {path.name: read_text(path / "cmdline") for path in Path("/proc").glob("[0-9]*")}
     is_waiting = "patroni_boot.py" in commands.get(patroni["MainPID"], "")
     errors = [line for line in read_log(PATRONI, 200) if REPLAY_ERROR.search(line)]
     is_copying = any("pg_basebackup" in line[:100] for line in commands.values())
-    return {
-        "running": (patroni["MainPID"] != "0" and not is_waiting)
+    return DatabaseHostState(
+        running=(patroni["MainPID"] != "0" and not is_waiting)
         or any(line.startswith("postgres: ") for line in commands.values()),
-        "kept_down": Path(kept_down).exists() or patroni["UnitFileState"] == "disabled",
-        "boot_wait": (read_last_line(PATRONI).removeprefix("waiting: ") or "starting") if is_waiting else "",
-        "boot_wait_s": time.monotonic() - int(patroni["ActiveEnterTimestampMonotonic"]) / 1e6 if is_waiting else 0.0,
-        "replay_error": "".join(errors[-1:])[-LINE_LENGTH:],
-        "reseeding": catchup.get("ActiveState") == "activating"
+        kept_down=Path(kept_down).exists() or patroni["UnitFileState"] == "disabled",
+        boot_wait=(read_last_line(PATRONI).removeprefix("waiting: ") or "starting") if is_waiting else "",
+        boot_wait_s=time.monotonic() - int(patroni["ActiveEnterTimestampMonotonic"]) / 1e6 if is_waiting else 0.0,
+        replay_error="".join(errors[-1:])[-LINE_LENGTH:],
+        reseeding=catchup.get("ActiveState") == "activating"
         and (Path("/run/govcloud-catchup-stopped").exists() or is_copying),
-        "reseed_error": read_last_line(CATCHUP) if catchup.get("Result", "success") != "success" else "",
-        "copied": measure_work(commands) if has_volume else {},
-        "hang": find_database_hang() if has_volume else "",
-    }
-
-
-def main(request: dict[str, Any]) -> None:
-    """Print the host's state as JSON.
-
-    `request` names the systemd `units`, the `paths` whose disks matter, the service's `data` directory, and the
-    `kept_down` drop-in file that blocks Patroni.
-    """
-    wanted = request["units"]
-    units = show_units(list(dict.fromkeys([*wanted, *list_own_units(), CATCHUP])))
-    suspended = list_suspended_units()
-    disks = describe_disks(request["paths"], request["data"])
-    has_volume = not disks["volume_faults"]  # Even a read can block on a faulty volume.
-    report = {
-        "units": {
-            name: describe_unit(row, suspended)
-            for name, row in units.items()
-            if name in wanted or row.get("Type") != "oneshot"
-        },
-        **disks,
-        "certificate_end": read_certificate_end(),
-        "routes": {path.name: read_text(path).strip() for path in Path("/etc/govcloud").glob("route*")},
-        "etcd_has_data": has_etcd_data() if has_volume else None,
-        "database": describe_database(units, request["kept_down"], has_volume=has_volume) if PATRONI in units else None,
-    }
-    sys.stdout.write(json.dumps(report))
-
-
-if __name__ == "__main__":
-    main(json.loads(sys.argv[1]))
+        reseed_error=read_last_line(CATCHUP) if catchup.get("Result", "success") != "success" else "",
+        copied=measure_work(commands) if has_volume else {},
+        hang=find_database_hang() if has_volume else "",
+    )
