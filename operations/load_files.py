@@ -11,11 +11,12 @@ from pathlib import Path
 from typing import IO
 
 from govcloud.errors import InputInvalid, OutsideFailed
+from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from operations.restore.files import list_application_data
 from operations.restore.progress import ProgressPrinter
 from operations.restore.service import RestoreService, build_choice_error
-from playbooks.controller.calls import CallFailed, OtherRevision
+from playbooks.controller.calls import CallFailed
 from playbooks.host.applications.data_calls import NOT_STORED, LoadFiles
 from playbooks.host.applications.file_import import ImportResult
 from playbooks.host.folder_protocol import MAX_FILE_BYTES
@@ -35,9 +36,7 @@ def load_files(service: RestoreService, need: str, source: Path) -> ImportResult
         try:
             show = ProgressPrinter(service.note, host, PHASES)
             return service.hosts.perform(host, LoadFiles(need), show, read_archive(source))
-        except OtherRevision:
-            raise
-        except OutsideFailed as failed:
+        except (CallFailed, NoAnswer) as failed:
             detail, is_final = failed.what.en, isinstance(failed, CallFailed) and failed.cause == NOT_STORED
         error = OutsideFailed(
             Text(f"the files were not all loaded: {detail}", f"文件未全部载入：{detail}"),

@@ -11,16 +11,17 @@ from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.streams import HostCommand, pipe_commands
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.host.paths import OBJECT_STORE_PYTHON
 from topology.derived.applications import ResolvedNeed
 
 COPY_SCRIPT = Path(__file__).parent / "on_hosts" / "copy_objects.py"
-STORE_PYTHON = "/opt/govcloud/object-store/bin/python"
 LISTING_TIMEOUT_S = 3600.0
 
 
 def _build_argv(action: str, need: ResolvedNeed) -> tuple[str, ...]:
     script = COPY_SCRIPT.read_text(encoding="utf-8")
-    return ("env", "EVENTLET_NO_GREENDNS=yes", "nice", STORE_PYTHON, "-IB", "-c", script, action, need.storage_name)
+    python = ("env", "EVENTLET_NO_GREENDNS=yes", "nice", OBJECT_STORE_PYTHON)
+    return (*python, "-IB", "-c", script, action, need.storage_name)
 
 
 def measure_objects(deployed: DeployedCloud, plan: IsolatedFailoverPlan, copy: PlannedTestServer) -> int:

@@ -6,11 +6,12 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed
+from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from operations.restore.progress import ProgressPrinter
 from operations.restore.service import RestoreService
 from operations.restore.target_time import format_utc
-from playbooks.controller.calls import CallFailed, OtherRevision
+from playbooks.controller.calls import CallFailed
 from playbooks.host.calls import Call, Reply
 from topology.derived.applications import list_applications
 from topology.derived.dependencies import app_account_name, find_app_store
@@ -106,9 +107,7 @@ class FileTool:
         service, self.last_host = self._service, host
         try:
             return service.hosts.perform(host, call, ProgressPrinter(service.note, f"{host}, {account.label}", PHASES))
-        except OtherRevision:
-            raise
-        except OutsideFailed as error:
+        except (CallFailed, NoAnswer) as error:
             cause = error.cause if isinstance(error, CallFailed) else ""
             raise _build_error(cause, error.what.en, host, account) from error
 

@@ -11,7 +11,7 @@ from functools import partial
 from shlex import quote
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutcomeUnknown, OutsideFailed
-from govcloud.parallel import NoAnswer, Unknown
+from govcloud.parallel import Unknown
 from govcloud.text import Text
 from operations.restore import postgresql_hosts
 from operations.restore.plan import (
@@ -31,7 +31,7 @@ from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoredCopy, RestoreReport
 from operations.restore.request import ComparedDatabase, RestoreRequest
 from operations.restore.service import RestoreService
-from playbooks.controller.calls import OtherRevision
+from playbooks.controller.calls import CallFailed
 from playbooks.host.backup.restore_issued import FindIssuedValues
 from playbooks.host.backup.restore_scratch import DefineDatabase
 from playbooks.host.backup.restore_survey import DatabaseSurvey, FindTable, ListDependencies, SurveyDatabases
@@ -264,9 +264,7 @@ def _checksum_databases(service: RestoreService, primary: str, report: RestoreRe
     for database in service.hosts.call(primary, ListDatabases()):
         try:
             marked = _read_tables(service, primary, MarkTables(database))
-        except (NoAnswer, OtherRevision):
-            raise
-        except OutsideFailed as error:
+        except CallFailed as error:
             report.record_error(error)
         else:
             if marked.tables:

@@ -10,6 +10,7 @@ from hashlib import sha256
 from typing import get_args
 
 from govcloud.errors import InputInvalid, OutcomeUnknown, OutsideFailed
+from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from operations.restore.dump_files import DumpOptions, find_size_limit
 from operations.restore.dump_obstacles import build_obstacles_error, describe_obstacle
@@ -21,7 +22,7 @@ from operations.restore.progress import ProgressPrinter
 from operations.restore.report import PlannedChange, RestoreReport
 from operations.restore.request import ComparedDatabase
 from operations.restore.service import RestoreService
-from playbooks.controller.calls import CallFailed, OtherRevision, RunningCall
+from playbooks.controller.calls import CallFailed, RunningCall
 from playbooks.host.backup.restore_import import UNCHANGED, DumpTrial, ImportDump
 from topology.model.extensions import Extension
 
@@ -192,9 +193,7 @@ def compare_dump(
     )
     try:
         trial = loader.wait_for_pause()
-    except OtherRevision:
-        raise
-    except OutsideFailed as error:
+    except (CallFailed, NoAnswer) as error:
         raise build_unchanged_error(database, error.what, REPEAT) from error
     if trial.obstacles:
         raise _build_refusal(database, trial)

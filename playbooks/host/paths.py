@@ -13,6 +13,7 @@ RUNS_WITH = Path("/var/lib/govcloud/runs-with")
 VOLUME_REPLACED = Path("/var/lib/govcloud/volume-replaced")
 """Exists from the replacement of the data volume until a managed application has been installed again."""
 PATRONI_VENV = Path("/opt/govcloud/patroni")
+OBJECT_STORE_PYTHON = "/opt/govcloud/object-store/bin/python"
 POSTGRESQL_VERSIONS = Path("/usr/lib/postgresql")
 PROGRAMS = min(POSTGRESQL_VERSIONS.glob("*/bin/postgres"), default=Path()).parent
 """The folder of PostgreSQL's programs."""

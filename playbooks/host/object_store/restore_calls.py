@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from playbooks.host.calls import Call, Channel, Reply
 from playbooks.host.object_store.restore_replies import CopiedFiles, FileComparison, FileHistory
+from playbooks.host.paths import OBJECT_STORE_PYTHON
 
 if TYPE_CHECKING:
     from playbooks.host.object_store.restore import FileRestore
@@ -22,7 +23,7 @@ class FileCall(Call[Reply]):
     """A call about the account `name`."""
 
     name: str
-    interpreter = "/opt/govcloud/object-store/bin/python"
+    interpreter = OBJECT_STORE_PYTHON
 
     def run(self, channel: Channel, /) -> Reply:
         os.environ["EVENTLET_NO_GREENDNS"] = "yes"
