@@ -47,8 +47,10 @@ def write_handbook(
     from dr_drills.handbook.book import build_handbook
     from dr_drills.papers.writing import WrittenPapers, write_paper
     from playbooks.controller.deployed_cloud import open_cloud
+    from topology.language.read_once import freeze_inputs
 
-    paper, runs = build_handbook(open_cloud(path, console.note), datetime.now(UTC), is_offline=offline)
+    with freeze_inputs():  # The design review must be that of the topology whose digest is printed.
+        paper, runs = build_handbook(open_cloud(path, console.note), datetime.now(UTC), is_offline=offline)
     files = write_paper(paper, to, "handbook", console.find_time_zone())
     for file in files.values():
         console.say(Text(f"created {file}", f"已生成：{file}"))
