@@ -1,4 +1,4 @@
-"""Upgrades a cloud that version 1.1 deployed and recovered from a disaster, as docs/how-to/upgrade.md describes."""
+"""Upgrades a cloud that version 1.1 deployed and moved to the DR site, as docs/how-to/upgrade.md describes."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from govcloud.polling import wait_until
+from playbooks.controller.host_package import read_host_package_version
 from tests.lab.application_city import ApplicationCity
 from tests.lab.command import Govcloud
 from tests.lab.conftest import add_third_party_application
@@ -57,8 +58,11 @@ FOLDERS = {
 PROBE_SECRETS = {"postgresql": "api_key", "mysql": "probe_password"}
 
 
-def lose_city_and_fail_back(city: ApplicationCity, engine: str) -> list[Path]:
-    """Commit a row that the DR site never gets, so that the failback saves it. Return the reports' folders."""
+def lose_city_and_fail_back(city: ApplicationCity, new: ApplicationCity, engine: str) -> list[Path]:
+    """Version 1.1 takes over at the DR site, and the `new` one fails back on the hosts of 1.1.
+
+    The DR site never gets one row, so the failback saves it. Returns the folders of the two reports.
+    """
     client, sites = SqlClient(city.injector, engine, SERVICES[engine]), [f"--site={one}" for one in ACTIVE_SITES]
     primary = client.create_table(ACTIVE_SITES)
     assert client.insert(primary, range(1))
@@ -69,12 +73,25 @@ def lose_city_and_fail_back(city: ApplicationCity, engine: str) -> list[Path]:
     city.run("lab heal", "--site=away")
     operator = create_operator(city, city.scratch / "approvers")
     runs = operator.recover(1, *ACTIVE_SITES)["runs"]
+    operator.govcloud.environ = new.environ
+    assert operator.plan_recovery()["clients"][SERVICES[engine]]["served"] == "yes"
     city.run("lab power on", *sites)
     city.run("lab up")
     runs += operator.recover(0, signed=True)["runs"]
-    city.wait_until_healthy()
+    new.wait_until_healthy()
     assert (len(runs), client.list_ids(primary)) == (2, {0})
-    return [Path(run["folder"]) for run in runs]
+    takeover, failback = (Path(run["folder"]) for run in runs)
+    began = json.loads((failback / "journal.jsonl").read_bytes().partition(b"\n")[0])
+    assert [one["run"] for one in began["data"]["incident"]["earlier"]] == [runs[0]["run"]]
+    assert read_host_package_version() not in list_host_packages(new)
+    return [takeover, failback]
+
+
+def list_host_packages(city: ApplicationCity) -> set[str]:
+    """Return the versions that `status` finds on the hosts."""
+    hosts = city.run("status", "--json", expect=None).document["things"]["upkeep"]["upkeep"]["facts"]
+    assert len(hosts) == len(city.read_fleet().hosts)
+    return {one["host_package"] for one in hosts.values()}
 
 
 def find_primary_site(city: ApplicationCity, engine: str) -> str:
@@ -166,7 +183,7 @@ def check_saved_commits(city: ApplicationCity, engine: str) -> None:
 
 @pytest.mark.parametrize("engine", CLOUDS)
 def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> None:
-    """No write is lost, and the backups, file history, saved commits and reports of 1.1 still work."""
+    """No write is lost, and the incident, backups, file history and reports of 1.1 still work."""
     monkeypatch.chdir(tmp_path)
     source, add_application = CLOUDS[engine]
     lab = DeployedCity(tmp_path / "city", source)
@@ -189,7 +206,7 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         dr_machine(**version_1_1).run("join", "--output", tmp_path / "dr")
         old.run("app credentials", folder.application, "--output", tmp_path / "credentials")
         database = DatabaseClient(engine, tmp_path / "credentials")
-        reports = lose_city_and_fail_back(old, engine)
+        reports = lose_city_and_fail_back(old, new, engine)
         heads = {one: shutil.copy(one / "head.json", tmp_path / f"{one.name}.head") for one in reports}
         run_backup_timer(old, engine)
         intact_at = write_and_damage_data(database, folder)
@@ -198,6 +215,7 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
         lab.govcloud.environ = new_environ
         try_probe(new, folder.application, PROBE_SECRETS[engine], tmp_path / "credentials")
         lost = upgrade_under_writes(new, database, folder)
+        assert list_host_packages(new) == {read_host_package_version()}
         check_readiness(lab, dr_machine(), tmp_path / "dr")
 
         for report, head in heads.items():
