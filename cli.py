@@ -6,6 +6,7 @@ import atexit
 import gc
 from pathlib import Path
 
+from commands import discover
 from commands import options as o
 from commands.app.group import applications
 from commands.dashboard import dashboard_command
@@ -38,6 +39,7 @@ app = create_app(ROOT_HELP)
 for _group in (handbook.commands, dashboard_command.commands, applications, state, secrets, drill, lab, report, usage):
     app.add_typer(_group)
 app.add_typer(protect)
+app.add_typer(discover.commands)
 register_flow_commands(app)
 command(app, "init")(init)
 

@@ -21,6 +21,7 @@ from topology.language.source import find_symlinked_folders, printable_path
 from topology.language.text_rules import BAD_APPROVER, SYMLINKED_FOLDER
 from topology.load import read
 from topology.review.acceptance import Acceptance, apply_acceptances
+from topology.review.estate import review_estate
 from topology.review.run import ReviewResult, SkippedCheck, review_topology
 
 _REVIEW_SKIPPED = SkippedCheck(
@@ -108,10 +109,12 @@ def _validate_one(path: Path, today: date) -> tuple[ReviewResult, tuple[Acceptan
         return ReviewResult(invalid.findings, (_REVIEW_SKIPPED,)), ()
     folder = path if path.is_dir() else path.parent
     reviewed = review_topology(reading.cloud, folder, reading.places, addresses=addresses)
+    estate = review_estate(reading.cloud, path, reading.places)
+    reviewed = replace(reviewed, unseen=reviewed.unseen + estate.unseen, remarks=reviewed.remarks + estate.remarks)
     # The rules about a change need a base revision, so their acknowledgements are never unused here.
     unseen = CHANGE_RULE_IDS.union(*(one.rules for one in reviewed.unseen))
     findings, accepted = apply_acceptances(
-        (*reading.findings, *reviewed.findings), reading.cloud.accepted, reading.places, today, unseen
+        (*reading.findings, *reviewed.findings, *estate.findings), reading.cloud.accepted, reading.places, today, unseen
     )
     in_order = tuple(sorted(findings, key=lambda finding: (finding.place, finding.id, finding.path)))
     return replace(reviewed, findings=in_order), accepted

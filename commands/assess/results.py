@@ -76,15 +76,18 @@ def build_assessment_result(path: Path, report: AssessmentReport, places: Places
     """Return the full assessment: which failures the topology survives, with the supporting details."""
     from topology.assess.findings import ASSESS_RULES, list_failure_findings
     from topology.assess.summary import summarize_assessment
+    from topology.formats.catalogue import RULES
+    from topology.formats.render import build_case
 
+    estate = [JunitSuite("estate", tuple(map(build_case, report.estate_findings)))] if report.estate_findings else []
     short, more = tuple(summarize_assessment(report.assessment)), list_assessment_details(report)
     return AnalysisResult(
         command="assess",
         subject=repository_relative_path(str(path)),
         exit_code=report.exit_code,
         document=report.document(),
-        suites=(build_failure_suite(path, list_failure_findings(report.assessment, places)),),
-        rules=ASSESS_RULES,
+        suites=(build_failure_suite(path, list_failure_findings(report.assessment, places)), *estate),
+        rules=ASSESS_RULES | {one.id: RULES[one.id] for one in report.estate_findings},
         failing_severities=FAILING_SEVERITIES,
         terminal_output=(*short, *more),
         summary=short,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,6 +19,7 @@ from topology.formats.repository import repository_relative_path
 
 if TYPE_CHECKING:
     from topology.formats.assessment_report import AssessmentReport
+    from topology.language.positions import Places
     from topology.model import Cloud
 
 
@@ -50,7 +53,7 @@ def assess(console: Console, path: Path, base: str | None, output: OutputOptions
         if base is None or (answer := report_deleted_topology(path, base)) is None:
             raise
         return emit_result(console, answer, output)
-    report = build_assessment_report(cloud, reading.digest)
+    report = _add_estate_findings(build_assessment_report(cloud, reading.digest), path, reading.places)
     changes: Sequence[Text | Table] = ()
     if base is None:
         answer = build_assessment_result(path, report, reading.places)
@@ -80,6 +83,19 @@ def build_assessment_report(cloud: Cloud, digest: str) -> AssessmentReport:
     return AssessmentReport(
         assess_cloud(cloud, collect_step_durations(reports)), digest, summarize_finished_drills(reports, spared)
     )
+
+
+def _add_estate_findings(report: AssessmentReport, path: Path, places: Places) -> AssessmentReport:
+    """Return the report with the findings about the discovered servers, except those that the topology accepts."""
+    from topology.review.acceptance import apply_acceptances
+    from topology.review.estate import ESTATE_RULE_IDS, review_estate
+
+    cloud, today = report.assessment.cloud, date.today()  # noqa: DTZ011 - the user's local date is intended
+    reviewed = review_estate(cloud, path, places)
+    findings, _ = apply_acceptances(
+        reviewed.findings, cloud.accepted, places, today, ESTATE_RULE_IDS, lambda one: one.finding in ESTATE_RULE_IDS
+    )
+    return replace(report, estate_findings=findings, undiscovered=tuple(one.what for one in reviewed.unseen))
 
 
 def _write_topology_errors(console: Console, path: Path, invalid: TopologyInvalid, output: OutputOptions) -> None:

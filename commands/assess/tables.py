@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from govcloud.console import Cell, Table
@@ -14,11 +15,13 @@ from topology.derived.protection import ProtectionState
 from topology.derived.service_kind import get_kind_spec
 
 if TYPE_CHECKING:
+    from topology.diagnostics.findings import Finding
     from topology.formats.assessment_report import AssessmentReport
 
 JSON = dict[str, Any]
 Titles = Mapping[str, Text]
 MAX_PAIRS = 15
+MAX_FINDINGS_PER_RULE = 8
 MAX_APPLICATIONS = 45
 """Maximum number of applications listed per protection state and reason, in a terminal or pull request comment."""
 
@@ -55,6 +58,18 @@ def assess_tables(report: AssessmentReport, *, with_all_applications: bool = Fal
     yield _failure_pairs_table(document, titles)
     yield _city_lost_table(document, titles)
     yield from _standards_tables(document, titles)
+    yield _estate_table(report.estate_findings)
+
+
+def _estate_table(findings: Sequence[Finding]) -> Table:
+    rows: list[tuple[Cell, ...]] = []
+    for rule, group in groupby(findings, key=lambda one: one.id):
+        listed = list(group)
+        rows += ((rule, one.path, one.message, one.fix) for one in listed[:MAX_FINDINGS_PER_RULE])
+        if left := len(listed[MAX_FINDINGS_PER_RULE:]):
+            rows.append((rule, "", Text(f"and {left:,} more", f"另有 {left:,} 项"), "govcloud validate"))
+    columns = (Text("rule", "规则"), Text("location", "位置"), Text("problem", "问题"), Text("fix", "处理建议"))
+    return Table(columns, tuple(rows), Text("The discovered servers", "已发现的服务器"))
 
 
 def _protection_table(document: JSON, titles: Titles, *, is_complete: bool) -> Table:

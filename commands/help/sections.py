@@ -9,7 +9,7 @@ from govcloud.text import Text
 
 SECTIONS: dict[str, dict[Text, tuple[str, ...]]] = {
     "govcloud": {
-        Text("Design", "设计"): ("init", "validate", "assess", "schema"),
+        Text("Design", "设计"): ("init", "discover", "validate", "assess", "schema"),
         Text("Deploy", "部署"): ("lab", "preflight", "bundle", "plan", "deploy", "routes", "timers", "destroy"),
         Text("Monitor", "监控"): ("status", "dashboard", "drift", "usage"),
         Text("Recover", "恢复"): ("recover", "approve", "vouch", "restore", "join"),

@@ -19,6 +19,7 @@ from topology.language.schema import json_schema
 from topology.language.text_rules import BAD_APPROVER, MULTIPLE_CLOUDS, SYMLINKED_FOLDER
 from topology.load import read
 from topology.review.acceptance import ACCEPTANCE_RULES
+from topology.review.estate import ESTATE_REVIEWS
 from topology.review.run import REVIEW_RULES
 
 FILES = sorted(BAD.glob("*.yaml"))
@@ -71,7 +72,7 @@ def test_bad_topologies_cover_every_rule() -> None:
             *CHANGE_RULES,
             *PROGRAM_SOURCE_RULES,
             *ACCEPTANCE_RULES,
-            *(review.rule for review in REVIEW_RULES),
+            *(review.rule for review in (*REVIEW_RULES, *ESTATE_REVIEWS)),
         )
     }
 

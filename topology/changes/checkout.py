@@ -8,6 +8,7 @@ from pathlib import Path, PurePosixPath
 from govcloud.text import Text
 from topology.addressing.ledger import ledger_path
 from topology.derived.applications import list_applications
+from topology.derived.estate import FOLDER_ESTATE, estate_path
 from topology.derived.program_files import MAX_PROGRAM_BYTES
 from topology.language.revision import LINK_MODE, SUBMODULE_MODE, BaseRevision, BaseUnavailable, TreeEntry
 from topology.language.source import EXCLUDED_FOLDERS, MAX_FILES, MAX_TOTAL_BYTES, PROGRAMS_FOLDER, SUFFIXES
@@ -25,15 +26,15 @@ def copy_topology(base: BaseRevision, path: PurePosixPath, target: Path) -> Path
     real = _require_target(base, path)
     copy = target / (path.name or base.root.name)
     if real in base.entries:
-        ledger = path.with_name(ledger_path(copy).name)
-        _write_files(base, _select_required(base, {copy: path, ledger_path(copy): ledger}))
+        beside = {one: path.with_name(one.name) for one in (ledger_path(copy), estate_path(copy))}
+        _write_files(base, _select_required(base, {copy: path, **beside}))
         if (folder := base.resolve_links(path.parent)) is not None:
             _write_companions(base, folder, target, _list_companion_names(copy))
         return copy
     sources = {copy / one.relative_to(real): one for one in base.list_below(real) if _is_source(base, real, one)}
     if not sources:
         return None
-    _write_files(base, _select_required(base, sources))
+    _write_files(base, _select_required(base, sources | {copy / FOLDER_ESTATE: real / FOLDER_ESTATE}))
     _write_companions(base, real, copy, ["."])
     return copy
 

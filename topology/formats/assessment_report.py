@@ -14,6 +14,7 @@ from topology.assess.assessment import Assessment
 from topology.assess.document import serialize_assessment
 from topology.assess.evidence import DrillEvidence, find_last_passed_drill
 from topology.assess.grading import Grade
+from topology.diagnostics.findings import Finding, Severity
 from topology.model import recovery_levels
 from topology.model.recovery_levels import StandardSource
 from topology.standards import gbt22239
@@ -27,12 +28,15 @@ DRILL_TARGET_BY_LOSS = {LossScope.SITE: "site", LossScope.CITY: "active-sites"}
 class AssessmentReport:
     """The result of `govcloud assess`: failure analysis, compliance levels and drill evidence.
 
-    `digest` identifies the topology files; `drills` are the cloud's completed drills.
+    `digest` identifies the topology files; `drills` are the cloud's completed drills. `estate_findings` compare the
+    topology with what `govcloud discover` found, and `undiscovered` says what could not be compared.
     """
 
     assessment: Assessment
     digest: str = ""
     drills: tuple[DrillEvidence, ...] = ()
+    estate_findings: tuple[Finding, ...] = ()
+    undiscovered: tuple[Text, ...] = ()
 
     @cached_property
     def levels(self) -> tuple[TierLevel, ...]:
@@ -45,7 +49,8 @@ class AssessmentReport:
     @property
     def not_assessed(self) -> tuple[Text, ...]:
         subjects = (found.subject for found in self.assessment.findings)
-        return (*limitations.list_not_assessed(subjects), *limitations.list_external_systems(self.assessment.cloud))
+        external = limitations.list_external_systems(self.assessment.cloud)
+        return (*limitations.list_not_assessed(subjects), *external, *self.undiscovered)
 
     def find_drill(self, lost: LossScope) -> DrillEvidence | None:
         """Return the latest passed drill that simulated the loss of one active site or of all, as `lost` selects."""
@@ -66,7 +71,10 @@ class AssessmentReport:
         """The exit code: 0 if every RTO and RPO is met after any single failure, 1 if not, 6 if that is unknown."""
         if self.assessment.violations or self.has_inoperable:
             return AnswerNo.exit_code
-        return OutcomeUnknown.exit_code if self.assessment.singles[Grade.UNKNOWN] or self.lacks_protection else 0
+        # The prediction assumes that the topology is true and complete, which such a warning puts in doubt.
+        is_doubted = any(one.severity is not Severity.NOTE for one in self.estate_findings)
+        is_unknown = self.assessment.singles[Grade.UNKNOWN] or self.lacks_protection or is_doubted
+        return OutcomeUnknown.exit_code if is_unknown else 0
 
     @property
     def messages(self) -> Sequence[GovcloudError]:
@@ -96,6 +104,7 @@ class AssessmentReport:
             **serialize_assessment(self.assessment),
             "topology_sha256": self.digest,
             "not_assessed": [text._asdict() for text in self.not_assessed],
+            "estate_findings": [one.document() for one in self.estate_findings],
             "standards": {recovery_levels.STANDARD: self._levels(), gbt22239.STANDARD: self._items()},
             "drills": [one.document() for one in self.drills],
         }

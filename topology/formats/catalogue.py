@@ -9,6 +9,7 @@ from topology.diagnostics.rules import ValidationRule
 from topology.language.schema_errors import SCHEMA_ERROR_SPECS
 from topology.language.text_rules import TEXT_RULES
 from topology.review.acceptance import ACCEPTANCE_RULES
+from topology.review.estate import ESTATE_REVIEWS
 from topology.review.run import REVIEW_RULES
 
 RULES: dict[str, ValidationRule] = {
@@ -17,7 +18,7 @@ RULES: dict[str, ValidationRule] = {
         *TEXT_RULES,
         *(row.rule for row in SCHEMA_ERROR_SPECS),
         *CHECK_RULES,
-        *(row.rule for row in REVIEW_RULES),
+        *(row.rule for row in (*REVIEW_RULES, *ESTATE_REVIEWS)),
         *ACCEPTANCE_RULES,
         *LEDGER_RULES,
         *CHANGE_RULES,

@@ -32,11 +32,12 @@ FINDINGS = """\
 `govcloud validate` first reports errors that prevent reading the topology or allocating its addresses. If there are
 none, it reviews the design (T344, T345, T347, T42, T5, T6 and T8): what could never work is an error, and what is risky
 is a warning. With `--strict`, warnings also fail. To suppress a warning, list it under `accepted` with a reason and an
-expiry date.
+expiry date. T9 compares the topology with what `govcloud discover` found, and `govcloud assess` reports it too.
 
 `govcloud validate` 先检查拓扑能否读取、地址能否规划；没有此类错误时再复核整个云
 （T344、T345、T347、T42、T5、T6 和 T8）：
-不可能成立的是错误，存疑的是警告。`--strict` 下警告也视为不通过；可保留的警告写入 `accepted`，并注明理由与截止日期。"""
+不可能成立的是错误，存疑的是警告。`--strict` 下警告也视为不通过；可保留的警告写入 `accepted`，并注明理由与截止日期。
+T9 将拓扑与 `govcloud discover` 的发现结果比对，`govcloud assess` 也会报告。"""
 RULE_TABLE_HEADER = "| id 编号 | severity 级别 | reason 理由 |\n| --- | --- | --- |"
 
 
