@@ -13,10 +13,11 @@ from hashlib import sha256
 from pathlib import Path
 
 from playbooks.host.calls import REVISION
+from playbooks.host.paths import OBJECT_STORE_PYTHON, PATRONI_VENV
 
 PACKAGE = "playbooks.host"
 ROOT = Path(__file__).resolve().parents[2]
-SYSTEM, PATRONI, SWIFT = "/usr/bin/python3", "/opt/govcloud/patroni/bin/python", "/opt/govcloud/object-store/bin/python"
+SYSTEM, PATRONI, SWIFT = "/usr/bin/python3", f"{PATRONI_VENV}/bin/python", OBJECT_STORE_PYTHON
 PROGRAMS = {
     "archive_sender.py": (SYSTEM, "backup.archive_sender"),
     "backup_budget.py": (SYSTEM, "backup.backup_budget"),
