@@ -91,7 +91,8 @@ def _find_deleted_departments(change: TopologyChange) -> Iterator[Harm]:
                 f"the project of department {shown} at {', '.join(left)} is deleted with its servers and disks",
                 f"部门 {shown} 在 {'、'.join(left)} 的项目连同服务器和磁盘将被删除",
             )
-            yield Harm(DELETED_DATA, ("departments", name, "sites"), message)
+            key = "existing" if left[0] in after.departments[name].existing else "sites"
+            yield Harm(DELETED_DATA, ("departments", name, key), message)
 
 
 def _is_similar_department(old: Department, new: Department) -> bool:

@@ -25,6 +25,7 @@ from topology.changes.programs import find_disconnected_needs
 from topology.changes.replacements import find_replacements
 from topology.changes.rules import REFUSED_CHANGE
 from topology.changes.sizes import find_sharp_cuts, find_unlimited_storage
+from topology.changes.whole_servers import find_weaker_copies
 from topology.diagnostics.findings import Finding, Severity
 from topology.diagnostics.rules import Path, format_path
 from topology.language.positions import Places
@@ -39,6 +40,7 @@ _FINDERS = (
     find_changed_data_flows,
     find_moved_addresses,
     find_weaker_objectives,
+    find_weaker_copies,
     find_weaker_infrastructure,
     find_changed_exposure,
     find_changed_network_flows,

@@ -119,13 +119,18 @@ CHANGED_COMMAND = _define_rule(
     "a new or changed hook, job or probe command of an existing application is pointed out for review.",
     "现有应用的钩子、定时任务或探针命令有新增或修改时，提示评审。",
 ).as_note()
+GRANTED_PAUSE = _define_rule(
+    "T741",
+    "a new or longer pause of running servers is acknowledged, because their users notice it at each recovery point.",
+    "新增或延长对运行中服务器的暂停须经确认：每个恢复点都会影响其用户。",
+)
 
 CHANGE_RULES = (
     OTHER_CLOUD, ORPHANED_STACKS, DELETED_DATA, REPLACED_DATA, REFUSED_CHANGE, MOVED_ADDRESSES, LOST_ACCESS,
     NO_COMPARISON, INVALID_BASE, WEAKER_OBJECTIVE, WEAKER_REPLICATION, WEAKER_BACKUPS, WORSE_FAILURE,
     WEAKER_INFRASTRUCTURE, WIDER_EXPOSURE, WEAKER_OVERSIGHT, WEAKER_MONITORING, FEWER_DRILLS, SHARP_CUT,
     UNKNOWN_OUTCOME, MISMATCHED_ARTIFACT, DISCONNECTED_NEED, UNLIMITED_STORAGE, WEAKER_GUARD_RAILS,
-    CHANGED_BILLS, LOOSER_BUDGET, CHANGED_REQUEST, CHANGED_POWER_CONTROL, CHANGED_COMMAND,
+    CHANGED_BILLS, LOOSER_BUDGET, CHANGED_REQUEST, CHANGED_POWER_CONTROL, CHANGED_COMMAND, GRANTED_PAUSE,
 )  # fmt: skip
 """All rules. Of several findings, the one with the lowest number counts as the worst."""
 CHANGE_RULE_IDS = frozenset(rule.id for rule in CHANGE_RULES)

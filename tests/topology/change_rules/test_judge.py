@@ -20,6 +20,7 @@ from tests.topology.change_rules.prefecture import (
     write_prefecture,
 )
 from tests.topology.change_rules.test_billing import BILLING_CASES
+from tests.topology.change_rules.test_whole_servers import COPY_CASES
 from topology.changes.rules import CHANGE_RULE_IDS, NOT_COMPARED_IDS
 from topology.derived import calendars
 from topology.language.descriptions import KEY_DESCRIPTIONS
@@ -41,13 +42,13 @@ KEYS_WITHOUT_CASE = {
     "ProbeUpload": "*",
     "Probe": "headers login cleanup timeout encoding",
     # These affect only future resources, or the review of the result judges every value.
-    "Site": "volume_zone limits", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
+    "Site": "volume_zone limits movers ceph", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
     "Service": "ttl mysql", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
     "Opening": "protocol",
     # The last four describe the program. A changed length and an appended file have tests of their own.
     "Need": "secret application cache memory_mb sql_files sql_files_applied generated_keys keyspace_events length",
-    # This has its cases in test_application_clients.py.
-    "Application": "clients",
+    # These have their cases in test_application_clients.py and test_whole_servers.py.
+    "Application": "clients servers site protect", "Protect": "*", "Ceph": "*", "Movers": "*",
     # These have their cases in test_mysql_settings_that_the_data_depends_on_cannot_change.
     "MysqlSettings": "*", "ServerArchive": "*",
     # These need another base revision, and have their cases in test_guard_rails.py.
@@ -58,8 +59,8 @@ KEYS_WITHOUT_CASE = {
     "ExternalSystem": "*", "NetworkFlow": "*",
     # These have their cases in checks/test_data_flows.py.
     "DataFlow": "*", "Wave": "*", "ExternalPostgresql": "*",
-    # These have their cases in test_billing.py.
-    "Billing": "*", "PriceList": "*", "Owner": "*", "DemandRequest": "*", "Department": "owner",
+    # These have their cases in test_billing.py, and `existing` in test_whole_servers.py.
+    "Billing": "*", "PriceList": "*", "Owner": "*", "DemandRequest": "*", "Department": "owner existing",
     # These are compared together with another key of the same object, which has a case.
     "Quota": "*", "Capacity": "*", "Location": "longitude",
 }  # fmt: skip
@@ -134,7 +135,8 @@ def test_cases_cover_every_rule_and_key() -> None:
 
     assert missing == set()
     billing_ids = {finding[:4] for _, _, finding in BILLING_CASES}
-    assert {case["finding"][:4] for case in HARMFUL} | billing_ids == CHANGE_RULE_IDS - NOT_COMPARED_IDS
+    copy_ids = {finding[:4] for _, findings in COPY_CASES.values() for finding in findings}
+    assert {case["finding"][:4] for case in HARMFUL} | billing_ids | copy_ids == CHANGE_RULE_IDS - NOT_COMPARED_IDS
 
 
 @pytest.mark.parametrize(
