@@ -13,6 +13,7 @@ from topology.assess.components import ComponentKind, FailureComponent
 from topology.assess.labels import MAX_NAMES_SHOWN, abbreviate_titles, label_component
 from topology.derived.protection import ProtectionState
 from topology.derived.service_kind import get_kind_spec
+from topology.planning.cluster_state import to_tristate
 
 if TYPE_CHECKING:
     from topology.diagnostics.findings import Finding
@@ -142,7 +143,7 @@ def _failure_cells(row: JSON, kinds: Mapping[str, str]) -> Iterator[Cell]:
         else "-"
     )
     yield _DATA_LOSS_LABELS[max(losses, key=list(_DATA_LOSS_LABELS).index, default="none")]
-    yield "-" if row["room"] is None else _MET["yes" if row["room"]["fits"] else "no"]
+    yield "-" if row["room"] is None else _MET[to_tristate(row["room"]["fits"])]
 
 
 def _failure_pairs_table(document: JSON, titles: Titles) -> Table:

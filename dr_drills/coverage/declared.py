@@ -37,7 +37,9 @@ def list_declared_coverage(cloud: Cloud, drill: Drill) -> set[tuple[Subject, str
     measured = {Subject("database", name) for name in services} | {
         Subject("application", one.name)
         for one in list_applications(cloud)
-        if one.spec.probe and list_needed_services(cloud, one).intersection(databases) <= set(services)
+        if one.spec.probe
+        and not one.spec.servers
+        and list_needed_services(cloud, one).intersection(databases) <= set(services)
     }
     links = {name: link.between for name, link in link_names(cloud).items()}
     plans = [course.plan for course in scenario.recovery.courses]

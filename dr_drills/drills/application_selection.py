@@ -30,6 +30,7 @@ AGENT_TIMEOUTS = RequestTimeouts(0.5, 2.0)
 MAX_STEP_TIMEOUT_S = 30
 """The cap on the timeout of each step of an application's probe, so that no probe delays a recovery for long."""
 NO_PROBE = Text("it has no probe", "没有配置探针")
+EXISTING = Text("existing servers are probed only in a test boot", "已有服务器只在启动测试中探测")
 EXCLUDED = Text("the operator excluded it with --exclude-application", "操作员已用 --exclude-application 将其排除")
 
 
@@ -106,7 +107,8 @@ def select_applications(
         clusters = _list_clusters(protection, cloud)
         name, uncovered = protection.application.name, clusters - set(services)
         is_affected = not uncovered if affected is None else name in affected
-        reason = EXCLUDED if name in excluded else _explain_skip(application, () if is_affected else uncovered)
+        skipped = EXISTING if spec.servers else _explain_skip(application, () if is_affected else uncovered)
+        reason = EXCLUDED if name in excluded else skipped
         if application and not reason:
             servers = [host.address for host in fleet.running(Component.DNS) if host.service == application.dns_service]
             probe = TransactionProbe(application, tools.credentials, run_on_host)

@@ -54,8 +54,8 @@ def test_rule_triggers_only_beyond_its_limit(case: dict[str, Any], tmp_path: Pat
 
 
 def test_every_review_rule_has_a_boundary_case() -> None:
-    """Each rule is in limits.yaml, operations.yaml or rehearsals.yaml, except those that need files on disk."""
-    cases = (*load_cases("limits"), *load_cases("operations"), *load_cases("rehearsals"))
+    """Each rule is in limits.yaml, or in the file of its topic, except those that need files on disk."""
+    cases = [case for name in ("limits", "operations", "rehearsals", "whole-servers") for case in load_cases(name)]
 
     assert {case["rule"] for case in cases} | FILE_RULES == {review.rule.id for review in REVIEW_RULES}
 

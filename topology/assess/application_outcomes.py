@@ -40,7 +40,7 @@ class _DataOutcome(NamedTuple):
         return self._replace(
             usable=tuple(usable),
             survival=max(self.survival, other.survival),
-            loss=max(self.loss, other.loss, key=lambda loss: loss.rank),
+            loss=max(self.loss, other.loss, key=_rank_loss),
             phases=_choose_longest(self.phases, other.phases),
             leader=other.leader if is_worse or not self.leader else self.leader,
             quorum=self.quorum if other.quorum is None else other.quorum and self.quorum is not False,
@@ -123,29 +123,48 @@ def _list_sites_near(sites: Iterable[str], failures: FailureState) -> frozenset[
 
 
 def _predict_outcome(model: ApplicationModel, data: _DataOutcome, failures: FailureState) -> FailureOutcome:
+    up = failures.connectivity.near
     lost_volume = any(
-        one.has_unreplicated_volume and any(site not in failures.connectivity.near for site, _ in one.active)
-        for one in model.servers
+        _has_lost_disks(one, failures) and not (one.copy and one.copy.site in up) for one in model.servers
     )
     loss = DataLoss.UNREPLICATED if lost_volume else data.loss
     if data.survival >= Survival.UNKNOWN:
         return FailureOutcome(data.survival, loss=loss, data_survival=data.survival)
     outcomes: dict[str, FailureOutcome] = {}
     ready: dict[str, frozenset[str]] = {}
-    for one, usable in zip(model.servers, data.usable, strict=True):
-        ready[one.role] = _list_ready_sites(one, usable, [ready[role] for role in one.needed_roles], failures)
+    point_age_s = 0
+    for one, near_data in zip(model.servers, data.usable, strict=True):
+        usable = _list_usable_sites(one, near_data, [ready[role] for role in one.needed_roles], failures)
+        ready[one.role] = usable.intersection(failures.list_sites_up(one.role, (*one.active, *one.dr)))
         needed = [outcomes[role] for role in one.needed_roles]
-        outcomes[one.role] = _predict_for_servers(one, ready[one.role], needed, data, failures)
-    own = outcomes[model.servers[-1].role]
+        if one.copy and one.copy.site in usable and (not ready[one.role] or _has_lost_disks(one, failures)):
+            # The copies start only after an approval, and after all that they need.
+            phases = (*_choose_longest(data.phases, *(other.phases for other in needed)), outage_phases.COPY_BOOT)
+            outcomes[one.role] = FailureOutcome(Survival.PERSON, (one.copy.site,), phases=phases)
+            ready[one.role] |= {one.copy.site}
+            if one.has_unreplicated_volume or one.is_existing:
+                point_age_s, loss = max(point_age_s, one.copy.rpo_s), max(loss, DataLoss.UNSENT, key=_rank_loss)
+        else:
+            outcomes[one.role] = _predict_for_servers(one, ready[one.role], needed, data, failures)
+    own = outcomes[model.servers[-1].role]._replace(point_age_s=point_age_s)
     if own.survival is Survival.NOT:
         return own._replace(loss=loss, data_survival=data.survival)
     return own._replace(leader=data.leader, loss=loss, quorum=data.quorum, data_survival=data.survival)
 
 
-def _list_ready_sites(
+def _rank_loss(loss: DataLoss) -> int:
+    return loss.rank
+
+
+def _has_lost_disks(servers: ApplicationServers, failures: FailureState) -> bool:
+    """Return whether a site is lost at which an application's own disks hold data."""
+    return servers.has_unreplicated_volume and any(site not in failures.connectivity.near for site, _ in servers.active)
+
+
+def _list_usable_sites(
     servers: ApplicationServers, usable: frozenset[str], needed: list[frozenset[str]], failures: FailureState
 ) -> frozenset[str]:
-    """Return the `usable` sites where an application has a running server that reaches DNS and its dependencies."""
+    """Return the `usable` sites from which an application's servers would reach DNS and its dependencies."""
     for sites in needed:
         usable &= _list_sites_near(sites, failures)
     if servers.dns:
@@ -154,7 +173,7 @@ def _list_ready_sites(
             usable &= _list_sites_near(dns_sites, failures)
         elif not dns_sites:
             return frozenset()
-    return usable.intersection(failures.list_sites_up(servers.role, (*servers.active, *servers.dr)))
+    return usable
 
 
 def _predict_for_servers(

@@ -17,16 +17,20 @@ ResourceAmounts = Counter[str]
 
 @dataclass(frozen=True)
 class SpareCapacity:
-    """The capacity after a site failure: resources that the lost servers need, and those free per surviving site."""
+    """The capacity after a site failure: resources that the lost servers need, and those free per surviving site.
+
+    `is_complete` is false in a cloud with existing servers, whose sizes the topology does not have.
+    """
 
     lost: ResourceAmounts
     free: Mapping[str, ResourceAmounts]
+    is_complete: bool = True
 
     @cached_property
-    def fits(self) -> bool:
-        """Whether the remaining sites together have enough capacity for the lost servers."""
+    def fits(self) -> bool | None:
+        """Whether the remaining sites together have enough capacity for the lost servers; None if that is unknown."""
         left = sum(self.free.values(), ResourceAmounts())
-        return all(left[name] >= need for name, need in self.lost.items())
+        return all(left[name] >= need for name, need in self.lost.items()) and (self.is_complete or None)
 
 
 class CloudCapacity:
@@ -37,6 +41,7 @@ class CloudCapacity:
         for one in ReviewContext(cloud).server_sets:
             each = {"vcpus": one.flavor.vcpus, "ram_gb": one.flavor.ram_gb, "disk_gb": one.volume_gb}
             self.used[one.site].update({name: one.servers * amount for name, amount in each.items()})
+        self._is_complete = not any(one.existing for one in cloud.departments.values())
         sites = {name: site.capacity for name, site in cloud.sites.items()}
         self._has = {
             name: ResourceAmounts(vcpus=has.vcpus, ram_gb=has.ram_gb, disk_gb=has.disk_tb * GIB_PER_TIB)
@@ -46,6 +51,5 @@ class CloudCapacity:
     def compute_spare_without(self, failed_sites: Collection[str]) -> SpareCapacity:
         """Return the resources that the failed sites' servers need, and the resources free at each remaining site."""
         lost = sum((self.used[site] for site in failed_sites), ResourceAmounts())
-        return SpareCapacity(
-            lost, {site: has - self.used[site] for site, has in self._has.items() if site not in failed_sites}
-        )
+        free = {site: has - self.used[site] for site, has in self._has.items() if site not in failed_sites}
+        return SpareCapacity(lost, free, self._is_complete)

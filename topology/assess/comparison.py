@@ -45,7 +45,7 @@ OutcomesByPart = dict[FailureComponent, dict[NameAndTier, GradedOutcome]]
 VERIFIED_LEVEL = 5
 """The lowest GB/T 20988 level at which a new application must match the DR protection of the others in its tier."""
 _HOST_TARGETS = {"primary-host", "host"}
-_IRRELEVANT_KEYS = {"title", "renamed_from", "openings", "image", "volume_gb", "drills", "rehearse_every"}
+_IRRELEVANT_KEYS = {"title", "renamed_from", "openings", "image", "volume_gb", "drills", "rehearse_every", "protect"}
 
 
 class GradeChange(NamedTuple):
@@ -376,7 +376,7 @@ def _fingerprint_services(cloud: Cloud) -> object:
     probed = {
         one.name: (one.spec.model_dump(exclude=_IRRELEVANT_KEYS), objectives[one.spec.tier])
         for one in list_applications(cloud)
-        if one.spec.probe
+        if one.spec.probe and not one.spec.servers
     }
     return {name: one.model_dump(exclude=_IRRELEVANT_KEYS) for name, one in used.items()}, tiers, sites, probed
 

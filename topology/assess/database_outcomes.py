@@ -50,6 +50,7 @@ class FailureOutcome(NamedTuple):
     `serves` lists the sites that serve clients afterwards, and `leader` is the site of its database's primary.
     `quorum` is whether its etcd cluster has a quorum, or None if it does not depend on etcd.
     `data_survival` is how the databases and object stores of a department's application survive.
+    `point_age_s` is set if servers start from their copies, and is the age that those recovery points may have.
     """
 
     survival: Survival
@@ -59,6 +60,7 @@ class FailureOutcome(NamedTuple):
     phases: tuple[OutagePhase, ...] = ()
     quorum: bool | None = None
     data_survival: Survival = Survival.UNTOUCHED
+    point_age_s: int = 0
 
 
 class DatabaseOutcome(NamedTuple):

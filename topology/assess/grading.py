@@ -97,6 +97,8 @@ def grade_outcome(prediction: FailureOutcome, tier: Tier | None, measured: Measu
         recovers = prediction.survival < Survival.UNKNOWN
         return GradedOutcome(grade, prediction, seconds if recovers else None, usual=usual if recovers else None)
     late, loss = _exceeds_rto(seconds, usual, tier), _grade_data_loss(prediction.loss, tier)
+    if prediction.point_age_s > tier.rpo:  # it needs a copied application with a longer RPO than its own
+        loss = Grade.BROKEN
     return GradedOutcome(
         max(grade, _BY_DELAY[late], loss), prediction, seconds, late, loss is Grade.BROKEN, usual=usual
     )

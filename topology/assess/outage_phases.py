@@ -60,7 +60,13 @@ STALL_PHASES = (OutagePhase(STALL_DETECTION, 6), OutagePhase(STALL_HANDOVER, 4))
 ELECTION_PHASES, MEMBER_LOSS_PHASES = (OutagePhase("election", 10),), (OutagePhase("member-gone", 7),)
 SERVE_ALONE_PHASE = OutagePhase(SERVE_ALONE.id, SERVE_ALONE.predicted_s)
 CACHE_ELECTION, CACHE_TAKEOVER = OutagePhase("cache-election", 6.8), OutagePhase("cache-takeover", 12)
+COPY_BOOT = OutagePhase("copy-boot", 300)
+
 OUTAGE_PHASES: dict[str, PhaseDescription] = {
+    COPY_BOOT.id: PhaseDescription(
+        Text("the servers are created from a recovery point, and boot", "由恢复点创建服务器并启动"),
+        Text("an estimate, which `govcloud protect test` checks", "估计值，可由 `govcloud protect test` 检验"),
+    ),
     CACHE_ELECTION.id: PhaseDescription(
         Text("the cache's hosts elect another primary", "缓存的各主机选出新主库"),
         Text("measured (docs/benchmarks.md, n=1)", "实测（docs/benchmarks.md，1 次）"),

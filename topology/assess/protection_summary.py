@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from govcloud.text import Text
 from topology.assess.labels import abbreviate_titles
-from topology.derived.protection import Protection, ProtectionState
+from topology.derived.protection import Protection, ProtectionCause, ProtectionState
 
 _HEADINGS = {
     ProtectionState.UNPROTECTED: Text(
@@ -17,13 +17,19 @@ _HEADINGS = {
     ),
     ProtectionState.UNVERIFIED: Text("unverified (no probe)", "未验证（没有探测）"),
 }
+_COPIED = Text(
+    "copied whole (`govcloud status` shows whether a test boot has passed)",
+    "整机复制（启动测试是否通过见 `govcloud status`）",
+)
 
 
 def summarize_protection(protection: Sequence[Protection], titles: Mapping[str, Text]) -> Iterator[Text]:
-    """Yield a summary line each for the unprotected, self-replicated and unverified applications, worst first."""
-    total = len(protection)
-    for state, heading in _HEADINGS.items():
-        if names := [one.application.name for one in protection if one.state is state]:
+    """Yield a summary line each for the unprotected, self-replicated, unverified and copied applications."""
+    total, groups = len(protection), {heading: list[str]() for heading in (*_HEADINGS.values(), _COPIED)}
+    for one in (one for one in protection if not one.is_pass):
+        groups[_COPIED if one.cause is ProtectionCause.COPIED else _HEADINGS[one.state]].append(one.application.name)
+    for heading, names in groups.items():
+        if names:
             who = abbreviate_titles(names, titles)
             yield Text(
                 f"{len(names):,} of {total:,} application(s) {heading.en}: {who.en}",

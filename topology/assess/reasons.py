@@ -5,7 +5,7 @@ from __future__ import annotations
 from govcloud.text import NOTHING, Text
 from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
 from topology.assess.grading import Grade, GradedOutcome
-from topology.assess.outage_phases import CACHE_ELECTION, CACHE_TAKEOVER, SERVE_ALONE_PHASE
+from topology.assess.outage_phases import CACHE_ELECTION, CACHE_TAKEOVER, COPY_BOOT, SERVE_ALONE_PHASE
 from topology.assess.subjects import APPLICATION, AssessedSubject
 from topology.derived.protection import ProtectionCause, ProtectionState
 from topology.derived.service_kind import ServiceKindSpec, get_kind_spec
@@ -33,6 +33,10 @@ _VOLUME_LOST = Text(
     "失效中心数据卷上的数据没有副本，随之丢失：未达到 RPO",
 )
 _DATA_SERVICE_DOWN = Text("a database or object store that it needs is down", "其依赖的数据库或对象存储已中断")
+_EXISTING_DOWN = Text(
+    "one of its existing servers is lost or cannot work, and no copy can take over",
+    "其已有服务器失效或无法工作，且没有可接替的副本",
+)
 _CACHE_LOSSES = {
     CACHE_ELECTION: Text("the cache can lose its last writes", "缓存可能丢失最近的写入"),
     CACHE_TAKEOVER: Text("the cache starts empty", "缓存将被清空"),
@@ -45,6 +49,10 @@ _PROTECTION_GAPS = {
         "the department claims to replicate its data, which govcloud cannot check",
         "部门声明自行复制数据，govcloud 无法核实",
     ),
+    ProtectionCause.COPIED: Text(
+        "unverified: only a test boot shows that its copies work", "未验证：其整机副本是否可用须由启动测试证明"
+    ),
+    ProtectionCause.NOT_COPIED: Text("unprotected: nothing copies its servers", "未保护：其服务器没有副本"),
     ProtectionCause.VOLUME: Text("unprotected: nothing replicates its volumes", "未保护：其数据卷没有副本"),
     ProtectionCause.UNDECLARED: Text(
         "unprotected: the application does not declare where it keeps its data", "未保护：未声明数据保存在何处"
@@ -56,7 +64,8 @@ _PROTECTION_GAPS = {
 }
 _DEPENDENCY_GAPS = {
     ProtectionState.UNVERIFIED: Text(
-        "it depends on an application that has no probe to verify its recovery", "其依赖的应用没有可验证恢复的探测"
+        "it depends on an application whose recovery no probe or test boot verifies",
+        "其依赖的应用未经探测或启动测试验证",
     ),
     ProtectionState.CLAIMED: Text(
         "it depends on an application whose replication is declared by its department but not checked",
@@ -77,9 +86,19 @@ def explain_outcome(subject: AssessedSubject, graded: GradedOutcome, tier: Tier 
     if prediction.survival is Survival.UNKNOWN:
         return _UNMEASURED
     recovery = _SERVES_ALONE if SERVE_ALONE_PHASE in prediction.phases else _explain_recovery(subject, graded)
+    if prediction.point_age_s or COPY_BOOT in prediction.phases:
+        recovery = _explain_copy_failover(graded)
     parts = [recovery, _explain_program_start(prediction), lost_volume]
     parts += (text for phase, text in _CACHE_LOSSES.items() if phase in prediction.phases)
-    if prediction.loss is DataLoss.UNSENT:
+    if prediction.point_age_s:
+        age = duration(prediction.point_age_s)
+        parts.append(
+            Text(
+                f"writes since the last recovery point are lost (up to {age})",
+                f"最近恢复点之后的写入会丢失（至多 {age}）",
+            )
+        )
+    elif prediction.loss is DataLoss.UNSENT:
         parts.append(_explain_data_loss(prediction, tier))
     if graded.late is not Tristate.NO and tier:
         parts.append(Text(f"its tier's RTO is {duration(tier.rto)}", f"等级的 RTO 为 {duration(tier.rto)}"))
@@ -100,6 +119,8 @@ def _explain_outage(subject: AssessedSubject, prediction: FailureOutcome) -> Tex
     model = subject.failure_model
     if prediction.data_survival is Survival.NOT:
         return _DATA_SERVICE_DOWN
+    if isinstance(model, ApplicationModel) and model.servers[-1].is_existing:
+        return _EXISTING_DOWN
     if isinstance(model, ApplicationModel) and not (
         model.servers[-1].dns or model.servers[-1].caches or model.stores or len(model.servers) > 1
     ):
@@ -117,6 +138,14 @@ def _explain_program_start(prediction: FailureOutcome) -> Text:
     return Text(
         f"the program's start-up time adds to the outage, and only a drill can measure it (at most {limit:g} s)",
         f"另需程序启动的时间，只能由演练测得（至多 {limit:g} 秒）",
+    )
+
+
+def _explain_copy_failover(graded: GradedOutcome) -> Text:
+    seconds = round((graded.seconds or 0) - _sum_time_limits(graded.prediction))
+    return Text(
+        f"a second person must approve starting servers from their copies, which then takes about {seconds} s",
+        f"须由第二人批准以整机副本启动服务器，其后约需 {seconds} 秒",
     )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
@@ -14,6 +15,7 @@ from topology.assess.grading import Grade, GradedOutcome
 from topology.assess.protection_summary import summarize_protection
 from topology.assess.reasons import explain_outcome
 from topology.assess.stalls import explain_stall
+from topology.derived.whole_servers import find_existing_site
 
 MAX_EXPLAINED = 5
 """How many failures the summary explains. The JSON document lists all of them."""
@@ -33,6 +35,7 @@ def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
         yield Text("not working even without a failure:", "没有任何故障时也无法工作：")
         yield from _explain_outcomes(assessment, idle)
     yield from summarize_protection(assessment.protection, assessment.titles)
+    yield from _summarize_existing_servers(assessment)
     ended = tuple(_list_unsurvived(assessment))
     for one in islice(ended, MAX_EXPLAINED):
         known = any(graded.grade is not Grade.UNKNOWN for _, graded in one.outcomes)
@@ -46,6 +49,22 @@ def summarize_assessment(assessment: Assessment) -> Iterator[Text]:
         )
     yield from _summarize_stalls(assessment)
     yield _summarize_doubles(assessment.doubles)
+
+
+def _summarize_existing_servers(assessment: Assessment) -> Iterator[Text]:
+    """Yield a line for each site with existing servers, saying what the loss of that site does to them."""
+    total, copied = Counter[str](), Counter[str]()
+    for application in (one.application for one in assessment.protection):
+        if site := find_existing_site(assessment.cloud, application.department, application.spec):
+            total[site] += len(application.spec.servers)
+            copied[site] += len(application.spec.servers) if application.spec.protect else 0
+    for site, count in total.items():
+        lost = count - copied[site]
+        yield Text(
+            f"the loss of {site} takes down {count:,} existing server(s): {copied[site]:,} can fail over after "
+            f"an approval, and {lost:,} have no copy",
+            f"{site} 失效将使 {count:,} 台已有服务器停止：{copied[site]:,} 台可经批准后切换，{lost:,} 台没有副本",
+        )
 
 
 def _summarize_stalls(assessment: Assessment) -> Iterator[Text]:

@@ -53,9 +53,11 @@ def _find_misplaced_servers(cloud: Cloud) -> Iterator[Problem]:
 
 def _list_ids(cloud: Cloud) -> Iterator[tuple[object, Path]]:
     for name, department in cloud.departments.items():
-        yield from ((pair, ("departments", name, "existing", pair[0])) for pair in department.existing.items())
+        for site, project in department.existing.items():
+            yield (site, project), ("departments", name, "existing", site)
     for one in list_applications(cloud):
-        yield from ((server, (*one.path, "servers", index)) for index, server in enumerate(one.spec.servers))
+        for index, server in enumerate(one.spec.servers):
+            yield server, (*one.path, "servers", index)
 
 
 def _find_duplicate_ids(cloud: Cloud) -> Iterator[Problem]:

@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.derived.applications import list_applications
 from topology.derived.distances import round_trips_over
 from topology.derived.links import link_names
+from topology.derived.whole_servers import count_servers_by_site
 from topology.model import Cloud, SiteRole
 
 
@@ -225,5 +226,5 @@ def list_uncut_applications(cloud: Cloud, site: str) -> tuple[str, ...]:
     return tuple(
         one.name
         for one in list_applications(cloud)
-        if not one.is_managed and site in cloud.sites_of(one.department) and cloud.count_instances(one.spec, site)
+        if not one.is_managed and site in count_servers_by_site(cloud, one.department, one.spec)
     )

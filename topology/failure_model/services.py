@@ -93,12 +93,20 @@ class CacheModel(NamedTuple):
     databases: tuple[NeededDatabase, ...]
 
 
+class CopyModel(NamedTuple):
+    """The whole-server copies of an application: their site, and the age that the newest recovery point may reach."""
+
+    site: str
+    rpo_s: int
+
+
 class ApplicationServers(NamedTuple):
     """The placement of one application's servers and the names of its dependencies, as part of a failure model.
 
     `needed_roles` are the roles of the servers of the applications that it needs. `single_start_s` is the time limit
     for the program's start if only one instance runs at a time (`run: one`), and otherwise None.
     `caches` has one entry for each need, because two caches of one service can have their primaries at different sites.
+    `has_unreplicated_volume` says that their disks hold data that reaches another site only through `copy`, if at all.
     """
 
     role: str
@@ -113,6 +121,8 @@ class ApplicationServers(NamedTuple):
     single_start_s: int | None
     has_unreplicated_volume: bool
     caches: tuple[CacheModel, ...] = ()
+    copy: CopyModel | None = None
+    is_existing: bool = False
 
 
 class ApplicationModel(NamedTuple):

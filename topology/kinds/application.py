@@ -19,13 +19,15 @@ from topology.derived.applications import (
 from topology.derived.network_flows import list_flow_ingress
 from topology.derived.service_kind import MANAGEMENT, TENANTS, KindIngressRule, ServiceKindSpec, get_kind_spec
 from topology.derived.timings import DNS_CHECK_SECONDS
+from topology.derived.whole_servers import count_servers_by_site
 from topology.failure_model.databases import DatabaseModel
-from topology.failure_model.failure_state import Placement, ServerSlot
+from topology.failure_model.failure_state import ServerSlot
 from topology.failure_model.hosts import HostGroup, get_full_placement, get_placement, group_hosts
 from topology.failure_model.services import (
     ApplicationModel,
     ApplicationServers,
     CacheModel,
+    CopyModel,
     DnsModel,
     FailureModel,
     NeededDatabase,
@@ -106,7 +108,8 @@ class ApplicationModelBuilder:
     def _add_dns(self, application: DeclaredApplication, hosts: HostGroups) -> DnsModel | None:
         """Return the model of the application's DNS servers and database proxies, or None if it uses neither."""
         # A managed application reaches object stores and other applications by address, through its local proxy.
-        resolves_names = not application.is_managed and application.list_needs("bucket", "application")
+        has_named_need = any(self._by_name[name].is_routed for name in _list_needed(application))
+        resolves_names = not application.is_managed and (has_named_need or application.list_needs("bucket"))
         if not (application.is_routed or resolves_names or application.list_needs("database")):
             return None
         name = find_dns_service(self._cloud, application)
@@ -119,14 +122,18 @@ class ApplicationModelBuilder:
 
     def _add_servers(self, application: DeclaredApplication, hosts: HostGroups, *, is_own: bool) -> ApplicationServers:
         spec, role = application.spec, OWN_SERVERS if is_own else build_role(application.name)
-        active, dr = (
-            self._count_servers_by_site(application, SiteRole.ACTIVE),
-            self._count_servers_by_site(application, SiteRole.DR),
-        )
+        counts = count_servers_by_site(self._cloud, application.department, spec)
         is_shared = application.is_managed or application.name in self._needed_names
-        for site, count in (*active, *dr):
+        for site, count in counts.items():
             owner = application.name if is_shared else ""
             hosts[ServerSlot(role, site)] = HostGroup(owner, site, 1, count, is_self_managed=not application.is_managed)
+        # Nothing says that one existing server can take over from another, so they fail like a single one.
+        placed = dict.fromkeys(counts, 1) if spec.servers else counts
+        active, dr = (
+            tuple((site, count) for site, count in placed.items() if self._cloud.sites[site].role is wanted)
+            for wanted in (SiteRole.ACTIVE, SiteRole.DR)
+        )
+        has_disk_data = bool(spec.servers or spec.protect or self._cloud.get_template(spec).volume_gb)
         return ApplicationServers(
             role=role,
             # An application that is placed only at DR sites serves its users from there.
@@ -139,13 +146,11 @@ class ApplicationModelBuilder:
             is_managed=application.is_managed,
             is_routed=application.is_routed,
             single_start_s=spec.program.start_timeout if spec.program and spec.run == "one" else None,
-            has_unreplicated_volume=spec.data is None and self._cloud.get_template(spec).volume_gb > 0,
+            has_unreplicated_volume=spec.data is None and has_disk_data,
             caches=tuple(self._add_cache(need.cache, hosts) for need in spec.needs.values() if need.cache),
+            copy=CopyModel(spec.protect.to, self._cloud.tiers[spec.tier].rpo) if spec.protect else None,
+            is_existing=bool(spec.servers),
         )
-
-    def _count_servers_by_site(self, application: DeclaredApplication, role: SiteRole) -> Placement:
-        sites = (site for site in self._cloud.sites_of(application.department) if self._cloud.sites[site].role is role)
-        return tuple((site, count) for site in sites if (count := self._cloud.count_instances(application.spec, site)))
 
 
 def _build_service_model(cloud: Cloud, name: str) -> tuple[FailureModel, Mapping[ServerSlot, HostGroup]]:

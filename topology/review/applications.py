@@ -38,9 +38,11 @@ def _suggest_data_keys(cloud: Cloud) -> Text:
     return Text(
         f"keep the application's data in a replicated service and write {keys}; or write `data: "
         "none` if the volume holds nothing "
-        "that must be kept, or `data: own-replication` if the department replicates it",
+        "that must be kept, or `data: own-replication` if the department replicates it; "
+        "or copy its servers with `protect: {to: SITE, consistency: pause}`",
         f"请将数据存入有副本的服务并写 {keys}；若卷上没有须保留的数据，请写 `data: none`；"
-        "若由部门自行复制，请写 `data: own-replication`",
+        "若由部门自行复制，请写 `data: own-replication`；"
+        "或用 `protect: {to: 中心, consistency: pause}` 整机复制其服务器",
     )
 
 
@@ -90,8 +92,8 @@ def _find_overcommitted_storage(context: ReviewContext) -> Iterator[Problem]:
 APPLICATION_REVIEWS = (
     warning_rule(
         "T575",
-        "An application with a volume declares how its data reaches another site; govcloud does not replicate volumes.",
-        "带数据卷的应用须说明其数据如何到达其他中心；govcloud 不复制数据卷。",
+        "An application with a volume declares how its data reaches another site; only `protect` copies volumes.",
+        "带数据卷的应用须说明其数据如何到达其他中心；只有 `protect` 会复制数据卷。",
         _find_unprotected_volumes,
     ),
     warning_rule(

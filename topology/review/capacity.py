@@ -108,7 +108,7 @@ def _count_security_group_rules(cloud: Cloud, sets: Iterable[ServerSet]) -> int:
     return total
 
 
-def _list_shortfalls(cloud: Cloud, sites: Iterable[str], usage: Mapping[str, int]) -> Iterator[tuple[str, int, int]]:
+def list_shortfalls(cloud: Cloud, sites: Iterable[str], usage: Mapping[str, int]) -> Iterator[tuple[str, int, int]]:
     """Yield (resource, needed, available) wherever the sites' combined vCPUs, memory or disk fall short of `usage`."""
     capacities = [cloud.sites[site].capacity for site in sites]
     for key, unit in _CAPACITY_UNITS.items():
@@ -119,7 +119,7 @@ def _list_shortfalls(cloud: Cloud, sites: Iterable[str], usage: Mapping[str, int
 
 def _find_overcommitted_sites(context: ReviewContext) -> Iterator[Problem]:
     for site, usage in context.demand.items():
-        for key, needed, available in _list_shortfalls(context.cloud, (site,), usage):
+        for key, needed, available in list_shortfalls(context.cloud, (site,), usage):
             message = Text(
                 f"the servers declared at this site need {needed:,} {key}, but its capacity is {available:,}",
                 f"此处声明的内容需要 {needed:,}，而可提供 {available:,}",
@@ -132,7 +132,7 @@ def _list_overcommitted(context: ReviewContext) -> set[tuple[str, str]]:
     return {
         (site, key)
         for site, usage in context.demand.items()
-        for key, _, _ in _list_shortfalls(context.cloud, (site,), usage)
+        for key, _, _ in list_shortfalls(context.cloud, (site,), usage)
     }
 
 
@@ -142,7 +142,7 @@ def _find_shortfall_after_site_loss(context: ReviewContext) -> Iterator[Problem]
     needed_by_all = sum((usage[site] for site in context.active_sites), Counter[str]())
     for lost in context.active_sites if len(context.active_sites) > 1 else ():
         rest = [site for site in context.active_sites if site != lost]
-        for key, needed, available in _list_shortfalls(context.cloud, rest, needed_by_all):
+        for key, needed, available in list_shortfalls(context.cloud, rest, needed_by_all):
             if (rest[0], key) in full:
                 continue
             full.add((rest[0], key))
@@ -165,7 +165,7 @@ def _find_shortfall_after_city_loss(context: ReviewContext) -> Iterator[Problem]
     largest: Counter[str] = Counter()
     for site in context.active_sites:
         largest |= usage[site]
-    for key, needed, available in _list_shortfalls(context.cloud, waiting, largest) if waiting else ():
+    for key, needed, available in list_shortfalls(context.cloud, waiting, largest) if waiting else ():
         if (waiting[0], key) in full:
             continue
         message = Text(

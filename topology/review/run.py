@@ -48,6 +48,7 @@ from topology.review.reachability import REACHABILITY_REVIEWS
 from topology.review.redundancy import REDUNDANCY_REVIEWS
 from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_schedules, list_allowed_runs, list_windows
 from topology.review.secrets import SECRET_REVIEWS
+from topology.review.whole_servers import WHOLE_SERVER_REVIEWS
 
 REVIEW_RULES = (
     *LINK_REVIEWS,
@@ -55,6 +56,7 @@ REVIEW_RULES = (
     *FAILOVER_REVIEWS,
     *REDUNDANCY_REVIEWS,
     *APPLICATION_REVIEWS,
+    *WHOLE_SERVER_REVIEWS,
     *CAPACITY_REVIEWS,
     *BUDGET_REVIEWS,
     *DEMAND_REVIEWS,

@@ -10,6 +10,11 @@ from topology.derived.service_kind import get_kind_spec
 from topology.failure_model.services import ObjectStoreModel
 from topology.planning.cluster_state import Tristate, to_tristate
 
+_WITHOUT_REPLICA = frozenset(
+    {ProtectionCause.VOLUME, ProtectionCause.SINGLE_SITE, ProtectionCause.NOT_COPIED, ProtectionCause.COPIED}
+)
+"""The causes that rule out replication in real time. Whole servers are copied only at intervals."""
+
 
 def has_standby_servers(_subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     """Return whether a service or application has servers ready at a site that survives the loss."""
@@ -29,9 +34,9 @@ def is_replicated(subject: AssessedSubject, graded: GradedOutcome) -> Tristate:
     if subject.protection is None:
         return _is_service_replicated(subject, graded)
     # What an application without a declaration keeps is not known. Any other unprotected data has no replica.
-    if subject.protection.cause in {ProtectionCause.VOLUME, ProtectionCause.SINGLE_SITE}:
+    if subject.protection.cause in _WITHOUT_REPLICA:
         return Tristate.NO
-    if graded.prediction.loss is DataLoss.UNREPLICATED:
+    if graded.prediction.loss is DataLoss.UNREPLICATED or graded.prediction.point_age_s:
         return Tristate.NO
     data = graded.prediction.data_survival
     return to_tristate(None if data is Survival.UNKNOWN else data is not Survival.NOT)
