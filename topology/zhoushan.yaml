@@ -15,12 +15,15 @@ sites:
     openstack: base
     title: {zh: 政务云基础平台, en: The common base}
     capacity: {vcpus: 1600, ram_gb: 6400, disk_tb: 200}
+    # Movers copy the disks of whole servers. They use a network, image and flavor that this cloud's stacks create.
+    movers: &movers {network: zhoushan-extranet, image: debian-12, flavor: zhoushan-2c-4g-20d}
   backup:
     role: dr
     city: another-city
     openstack: backup
     title: {zh: 异地备份中心, en: Backups in another city}
     capacity: {vcpus: 64, ram_gb: 256, disk_tb: 50}
+    movers: *movers
 
 links:
   - {between: [base, backup], kind: leased, latency_ms: 3, bandwidth_mbps: 1000, carrier: telecom}
@@ -654,16 +657,31 @@ departments:
       duty: {template: office, tier: office}
       rights: {template: trade, tier: office, title: {zh: 维权服务, en: Advice on rights}}
       training: {template: register, tier: office, title: {zh: 妇女培训, en: Training}}
+  # This department's servers were on the platform before govcloud. `govcloud discover` drafted its entry, whose IDs are
+  # examples. Nothing is built or changed in its project at `base`. Two systems are copied whole to the backup site.
   disabled-persons:
     title: {zh: 市残疾人联合会, en: Disabled Persons' Federation}
     quota: *usual
+    existing: {base: 0fd630f1f29d4da9953f48f1a09f76b5}
     applications:
-      website: {template: website, tier: office}
-      workflow: {template: office, tier: office}
-      archive: {template: register, tier: office}
-      inspection: {template: office, tier: office}
-      cards: {template: trade, tier: office, title: {zh: 残疾人证, en: Disability cards}}
-      aids: {template: trade, tier: office, title: {zh: 辅具适配, en: Aids}}
+      website: {tier: office, servers: [6513270e-269e-4d37-b2a7-4de452e6b438]}
+      workflow: {tier: office, servers: [d23f0824-128b-4f33-8c5c-7fd0a6a3a450]}
+      archive: {tier: office, servers: [9531985d-5d9d-49f8-9818-e811892f902b]}
+      inspection: {tier: office, servers: [36f675cc-81e7-4ef5-a8e2-5d940ed90475]}
+      cards:
+        title: {zh: 残疾人证, en: Disability cards}
+        tier: basic
+        # The database starts first. It has two disks, which agree only if the server is paused for their snapshots.
+        servers: [6b0d549b-6f03-475a-9600-a35a099950d8, 8d116ece-1738-47d9-bd9c-172411e20b8f]
+        port: 8080
+        probe: {ready: /login}
+        protect: {to: backup, consistency: pause}
+      aids:
+        title: {zh: 辅具适配, en: Aids}
+        tier: office
+        servers: [90c192cf-d3ac-44af-8f21-ddb66cad4a26]
+        port: 443
+        protect: {to: backup, keep: 30d}
 
 # The prices and the requests of the yearly demand plan (年度需求计划) are assumed. `govcloud usage plan --year 2027`
 # shows that the approved requests fit, and that the pending one would exceed the capacity in September.

@@ -23,7 +23,7 @@ CLOUDS = {
     "zhejiang": "A topology directory with 3,340 offices, and a portal with RPO 0",
     "cma.yaml": "Continuous measurement data, a network for instruments, and read-mostly services",
     "jinan.yaml": "Small pay-per-use servers",
-    "zhoushan.yaml": "Two networks on one platform, four shared databases, and quotas per department",
+    "zhoushan.yaml": "Two networks on one platform, four shared databases, and a department with existing servers",
     "ouhai.yaml": "A district of fixed size with three templates and one site; the simplest example",
 }
 """The description of each example, by its path under topology/."""

@@ -12,6 +12,7 @@ import cli
 from commands.registration import run_cli
 from inventories.derive import derive_inventory
 from inventories.hosts import build_host_registry
+from stacks.shard_inputs import foundation_inputs
 from tests.docs.examples import CLOUDS, PAGE, refreshed
 from tests.topology.town import ROOT, list_shipped_topologies
 from topology.addressing.ledger import load_address_plan
@@ -82,7 +83,10 @@ def test_zhoushan_has_four_shared_databases_and_two_zones_at_one_site() -> None:
     """Applications run in both zones at the only active site."""
     cloud = load_example("zhoushan")
     used = {
-        cloud.templates[a.template].zone for tenant in cloud.departments.values() for a in tenant.applications.values()
+        cloud.get_template(a).zone
+        for tenant in cloud.departments.values()
+        for a in tenant.applications.values()
+        if a.template
     }
 
     assert [name for name, service in cloud.services.items() if service.kind == "postgresql"] == [
@@ -94,6 +98,17 @@ def test_zhoushan_has_four_shared_databases_and_two_zones_at_one_site() -> None:
     ]
     assert used == {"extranet", "private"}
     assert [name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE] == ["base"]
+
+
+def test_movers_of_zhoushan_are_made_of_what_its_stacks_create() -> None:
+    cloud = load_example("zhoushan")
+    addresses = load_address_plan(cloud, example_path("zhoushan"))
+
+    for name, site in cloud.sites.items():
+        built = foundation_inputs(cloud, addresses, name, dict.fromkeys(cloud.images, ""))
+        assert site.movers.network in {one.name for one in built.zones}
+        assert site.movers.image in {one.name for one in built.images}
+        assert site.movers.flavor in {one.name for one in built.flavors}
 
 
 def test_quanzhou_data_has_five_databases_and_four_user_groups() -> None:

@@ -80,7 +80,7 @@ def test_advice_without_measurements_is_unknown(store, tmp_path) -> None:
 def test_zhoushan_plan_fits_until_the_pending_request(capsys) -> None:
     """The example's comment says so."""
     assert run_usage("plan", ROOT / "topology" / "zhoushan.yaml", "--year", "2027") == 0
-    assert "in 2027-09, base needs 1,646 vCPUs, but its capacity is 1,600" in capsys.readouterr().out
+    assert "in 2027-09, base needs 1,634 vCPUs, but its capacity is 1,600" in capsys.readouterr().out
 
 
 def test_plan_names_the_first_month_that_does_not_fit(tmp_path, capsys) -> None:

@@ -115,6 +115,8 @@ def reduce_zhoushan(document: Document) -> None:
     # No wave of the example moves this database. It serves to test `migrate`.
     document["departments"]["health"]["applications"]["duty"]["needs"] = {"db": {"database": "health-db"}}
     del document["external_systems"], document["waves"], document["demand"]
+    for site in document["sites"].values():
+        del site["movers"]  # none of these departments has servers to copy
 
 
 REDUCTIONS = {
