@@ -106,9 +106,9 @@ class SendDisk(Call[Copied]):
 
 @dataclass(frozen=True)
 class ApplyDiff(Call[Copied]):
-    """Applies its input, an rbd diff, to a disk that holds the diff's base. A diff without a base replaces everything.
+    """Applies its input, an rbd diff, to a disk that holds the diff's base.
 
-    After a failure, the disk holds neither snapshot. Only the same diff, one without a base, or a scan repairs it.
+    After a failure, the disk holds neither snapshot. Only the same diff or a scan repairs it.
     """
 
     lease: Lease

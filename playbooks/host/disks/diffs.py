@@ -20,11 +20,9 @@ class Diff:
 
     def apply(self, writer: Writer) -> int:
         """Return the size of the ranges that the diff changed."""
-        tag, size, has_base = self._read_header()
+        tag, size = self._read_header()
         if size > writer.device.disk.size:
             raise Failed(f"the diff is for {size} bytes, but the disk has {writer.device.disk.size}")
-        if not has_base:  # such a diff omits the image's holes, where the disk may hold anything
-            writer.write_zeros(0, writer.device.disk.size)
         changed = 0
         while tag != END:
             if tag not in {WRITE, ZERO}:
@@ -42,8 +40,8 @@ class Diff:
             raise Failed("the diff continues after its end")
         return changed
 
-    def _read_header(self) -> tuple[bytes, int, bool]:
-        """Return the tag of the first record after the header, the image's size, and whether the diff has a base."""
+    def _read_header(self) -> tuple[bytes, int]:
+        """Return the tag of the first record after the header, and the image's size."""
         if self._read(len(BANNER)) != BANNER:
             raise Failed("the input is not an rbd diff of version 1")
         numbers = {}
@@ -53,9 +51,10 @@ class Diff:
                 if numbers[tag] > MAX_NAME_BYTES:
                     raise Failed("the diff has an invalid snapshot name")
                 self._read(numbers[tag])
-        if SIZE not in numbers:
-            raise Failed("the diff does not state its image's size")
-        return tag, numbers[SIZE], FROM_SNAPSHOT in numbers
+        # A diff without a base omits the image's holes, where the disk may hold anything.
+        if not {SIZE, FROM_SNAPSHOT} <= numbers.keys():
+            raise Failed("the diff does not state its base and its image's size")
+        return tag, numbers[SIZE]
 
     def _read_number(self, length: int) -> int:
         return int.from_bytes(self._read(length), "little")

@@ -29,14 +29,6 @@ def test_diff_writes_and_zeroes_exactly_its_ranges(movers, lease):
     assert (copied, movers.read(disk)) == (Copied(6 * MIB + 1, len(diff), ""), expected)
 
 
-def test_diff_without_a_base_leaves_nothing_of_the_old_content(movers, lease):
-    disk = movers.attach(b"o" * KIB)
-
-    movers.perform(HOST, ApplyDiff(lease, disk), chunks=[build_diff(KIB, (1, b"new"), base=b"")])
-
-    assert movers.read(disk) == b"\0new".ljust(KIB, b"\0")
-
-
 def test_complete_diff_fails_if_its_producer_does(movers, lease):
     def produce():
         yield DIFF
@@ -67,6 +59,7 @@ def test_diff_that_is_cut_or_does_not_fit_is_refused():
         DIFF.replace(b"v1", b"v2"),
         DIFF[:-1] + b"xe",
         b"rbd diff v1\ne",
+        build_diff(KIB, base=b""),
         build_diff(KIB + 1),
         build_diff(KIB, (KIB - 1, b"ab")),
         build_diff(KIB, (2**64 - 1, 2)),
