@@ -30,6 +30,11 @@ class Killed(BaseException):
     """The controller's death. None of its later requests arrives, so it cleans nothing up."""
 
 
+class DirectMovers(LocalMovers):
+    def call(self, host: str, call: Any, seconds: float = 0) -> Any:
+        return self.perform(host, call)
+
+
 class LocalFleet(MoverFleet):
     def __init__(self, sites: TwoSites) -> None:
         home = StateDirectory(sites.folder, sites.cloud.name)
@@ -50,7 +55,7 @@ class TwoSites:
     """`states` has every content that the guest's disks ever had together, which is the oracle for a point."""
 
     def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.folder, self.movers, self.random = folder, LocalMovers(folder), random.Random(7)
+        self.folder, self.movers, self.random = folder, DirectMovers(folder), random.Random(7)
         self.east, self.remote = (FakeSite(name, folder, self.movers.devices) for name in ("east", "remote"))
         self.states: set[int] = set()
         self.requests_left: float = float("inf")

@@ -170,7 +170,7 @@ class FakeSite:
             return {"snapshot": row}
         return {name[:-1]: self.add(name, **fields)}
 
-    def answer(self, method: str, name: str, row: dict[str, Any], rest: list[str], body: Any) -> Any:
+    def answer(self, method: str, name: str, row: dict[str, Any], rest: list[str], body: Any) -> Any:  # noqa: C901 - a table of routes
         match method, rest:
             case "GET", []:
                 return row if name == "images" else {name[:-1]: row}
