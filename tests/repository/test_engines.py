@@ -56,6 +56,7 @@ REMOVED_FUNCTIONS = {
     "operations/restore/mysql.py": "compare_databases",
 }
 CALLS, CALLER = "playbooks/host/faults.py", "dr_drills/faults/injector.py"
+CHECKED = (*ENGINE_REGISTRIES, CALLS, CALLER)
 REMOVED_FIELDS = {"rules": "SetFault", "dropped": "FaultEffect"}
 """A field of a request and one of a reply, each with its class in CALLS."""
 
@@ -81,7 +82,7 @@ def test_kinds_imported_by_name_have_the_declared_types() -> None:
 
 
 def run_mypy(cache: Path, *options: str | Path) -> subprocess.CompletedProcess[str]:
-    modules = (f"--module={path.removesuffix('.py').replace('/', '.')}" for path in (*ENGINE_REGISTRIES, CALLER))
+    modules = (f"--module={path.removesuffix('.py').replace('/', '.')}" for path in CHECKED)
     command = [sys.executable, "-m", "mypy", "--cache-dir", cache, *options, *modules]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=900)
 
@@ -105,6 +106,6 @@ def test_mypy_fails_when_an_engine_lacks_a_function_or_a_call_a_field(tmp_path: 
     assert control.returncode == 0, control.stdout + control.stderr
     assert broken.returncode == 1, broken.stdout + broken.stderr
     errors = re.findall(r"^(\S+):\d+: error: (.*)", broken.stdout, re.MULTILINE)
-    assert {path for path, _ in errors} == {*ENGINE_REGISTRIES, CALLS, CALLER}, broken.stdout
+    assert {path for path, _ in errors} == set(CHECKED), broken.stdout
     for field, name in REMOVED_FIELDS.items():
         assert any(path == CALLER and f'"{field}"' in why and f'"{name}"' in why for path, why in errors), broken.stdout

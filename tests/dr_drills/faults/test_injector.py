@@ -22,10 +22,12 @@ from govcloud.polling import wait_until
 from govcloud.text import Text
 from inventories.fences import site_networks
 from inventories.hosts import build_host_registry
+from playbooks.controller.connections import HostConnections, read_server_script
+from playbooks.controller.host_package import read_needed_sources
 from playbooks.host.calls import Call
 from playbooks.host.faults import FaultRefused
 from playbooks.host.tcp_probe import ProbeEndpoints
-from tests.dr_drills.faults.simulated_host import SimulatedHost
+from tests.dr_drills.faults.simulated_host import CONNECTION, SimulatedHost
 from topology.addressing.ledger import load_address_plan
 from topology.load import load_cloud
 
@@ -116,6 +118,34 @@ def test_site_cut_is_seen_and_healed_by_another_controller(cloud: SimulatedCloud
     cloud.silent = set()
     second.heal(*SITE_CUT)
     assert (cloud.list_cut(), second.in_force()) == (set(), set())
+
+
+def test_cut_is_set_and_healed_through_real_command_servers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The hosts have no package. Their tools are substitutes that log their input, and no peer probes."""
+    listed = '{"nftables": [{"counter": {"packets": 2}}, {"set": {"elem": ["ipv4"]}}]}'
+    for tool in ("nft", "systemctl", "systemd-run"):
+        (tmp_path / tool).write_text(f"#!/bin/sh\n/bin/cat >>{tmp_path}/log; echo '{listed}'\n")
+        (tmp_path / tool).chmod(0o755)
+
+    class LocalServers(HostConnections):
+        def _read_sources(self, call):
+            sources = dict(read_needed_sources(type(call).__module__))
+            text = sources["playbooks.host.faults"].replace('Path("/")', f'Path("{tmp_path}", str(os.getpid()))')
+            return sources | {"playbooks.host.faults": text.replace("/usr/sbin:/usr/bin:/sbin:/bin", str(tmp_path))}
+
+    server = ("/usr/bin/python3", "-I", "-S", "-c", read_server_script(), CONNECTION)
+    monkeypatch.setattr("playbooks.controller.connections.build_ssh_command", lambda *_: server)
+    monkeypatch.setattr(HostFaultInjector, "_measure_baseline", lambda *_: None)
+    sessions, cut = (
+        LocalServers({host.name: () for host in load_targets().fleet.hosts}),
+        ActiveFault("cut", "host", DNS),
+    )
+    with HostFaultInjector(load_targets(), sessions, SimulatedCloud({})) as injector:
+        injector.inject(*cut)
+        assert (injector.in_force(), injector.get_evidence(cut)["dropped_packets"]) == ({cut}, 2)
+        assert "tcp sport 40000 tcp dport 22 accept" in (tmp_path / "log").read_text()
+        injector.heal(*cut)
+        assert injector.in_force() == set()
 
 
 def test_partition_cuts_both_sites_but_not_their_apis_or_spared_hosts(cloud: SimulatedCloud) -> None:
