@@ -28,11 +28,11 @@ from commands.registration import (
     create_app,
     run_and_exit,
 )
+from commands.secrets_group import secrets
 from commands.state.group import state
 from commands.status.options import Isolation, Publish, Readiness
 from commands.terminal import create_terminal
 from commands.usage.group import Minutes, usage
-from commands.viewer_certificate import secrets
 from govcloud.console import Console
 
 app = create_app(ROOT_HELP)
@@ -418,7 +418,7 @@ def timers(
 def routes(console: Console, path: o.Topology, site: o.Sites = []) -> int:
     import os
 
-    from commands.deploy.routes import routes_tables
+    from commands.deploy.tables import routes_tables
     from inventories.routes import list_routes
     from playbooks.controller.deployed_cloud import open_cloud
 

@@ -5,13 +5,16 @@ from __future__ import annotations
 import os
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Annotated
 
 from commands import options as o
 from commands.deploy import options as m
+from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
+from commands.parameters import build_option
 from commands.registration import command, create_group
 from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, WrongUsage
+from govcloud.files import write_atomically
 from govcloud.text import Text
 
 if TYPE_CHECKING:
@@ -30,6 +33,15 @@ _FOLLOW_UP_NOTES = {
         "由 `govcloud inventory --output` 生成的目录须重新生成",
     ),
 }
+VIEWER = "monitoring-viewer"
+_VIEWER_HELP = CommandHelp(
+    Text(
+        "Write a client certificate and key for Prometheus and Alertmanager.",
+        "生成用于登录 Prometheus 和 Alertmanager 的客户端证书及私钥。",
+    ),
+    (f"govcloud secrets viewer {EXAMPLE_TOPOLOGY} --output viewer.pem",),
+)
+ViewerFile = Annotated[Path, build_option("--output", "the file to write (PEM)", "要写入的文件（PEM）", "FILE")]
 
 
 @command(secrets, "list", "secrets")
@@ -136,3 +148,15 @@ def _warn_unfinished_rotation(console: Console, credentials: CloudSecrets, path:
                 f"轮换处于 {stage} 阶段，旧密钥可能仍然有效。完成轮换：{resume_command}",
             )
         )
+
+
+@command(secrets, "viewer", "secrets", about=_VIEWER_HELP)
+def viewer(console: Console, path: o.Topology, output: ViewerFile = Path("viewer.pem")) -> None:
+    from inventories.certificates import HOST_DAYS, NO_ETCD, issue_certificate
+    from playbooks.controller.deployed_cloud import open_cloud
+
+    authority = load_credentials(open_cloud(path, console.note)).authority
+    pair = issue_certificate(authority, VIEWER, (NO_ETCD,), datetime.now(UTC))
+    write_atomically(output, pair.certificate + pair.key, create_parents=False)
+    console.say(Text(f"Wrote {output}, valid for {HOST_DAYS} days.", f"已写入 {output}，有效期 {HOST_DAYS} 天。"))
+    console.print_document({"ok": True, "exit_code": 0, "file": str(output)})

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from stacks.rollout.drift import DriftReport
     from stacks.rollout.joining import JoinReport
     from stacks.rollout.plan import PlannedLoss, PlanReport
-    from stacks.rollout.recover_report import RecoverReport
+    from stacks.rollout.recover import RecoverReport
     from stacks.rollout.report import RunReport
     from stacks.rollout.states import StatesReport
 

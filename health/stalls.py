@@ -7,8 +7,7 @@ from collections.abc import Iterator, Mapping
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, warning
-from health.probes.exporter import HostReading
-from health.probes.watches import TENANT_WATCH, WatchReading, WriteStall
+from health.probes.exporter import TENANT_WATCH, HostReading, WatchReading, WriteStall
 
 HostReadings = Mapping[str, HostReading | Unknown]
 MAX_WATCH_SILENCE_SECONDS = 30

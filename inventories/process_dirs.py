@@ -60,6 +60,7 @@ def read_process_start_time(process: int) -> str:
     except OSError:
         return ""
     state, *rest = stat_line.rpartition(")")[2].split()
+    # A zombie counts as exited: it cannot act, but stays in /proc until its parent reaps it.
     return "" if state in {"Z", "X"} else rest[18]
 
 

@@ -22,6 +22,7 @@ from topology.addressing.addresses import AddressPlan
 from topology.model import Cloud
 
 PROVIDER_MODULES = ("blockstorage", "compute", "identity", "images", "networking")
+_INSTANCE = "openstack:compute/instance:Instance"
 
 
 def import_resources() -> None:
@@ -77,3 +78,18 @@ def read_shard_inputs(
             fix=Text("specify a site and a department that is placed there", "请指定数据中心及位于该中心的部门"),
         )
     return department_inputs(cloud, addresses, site, department, withheld)
+
+
+def defer_resize(servers: Collection[str]) -> pulumi.ResourceTransformation:
+    """Return a Pulumi transformation that ignores flavor changes of the named servers, so they are not resized yet.
+
+    The transformation works with both the embedded engine and the Pulumi CLI.
+    """
+
+    def transform(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult | None:
+        if args.type_ != _INSTANCE or args.name not in servers:
+            return None
+        keep_flavor = pulumi.ResourceOptions(ignore_changes=["flavor_id"])
+        return pulumi.ResourceTransformationResult(args.props, pulumi.ResourceOptions.merge(args.opts, keep_flavor))
+
+    return transform

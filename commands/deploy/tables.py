@@ -1,4 +1,4 @@
-"""The output of `govcloud plan` and `govcloud deploy`."""
+"""The output of `govcloud plan`, `govcloud deploy` and `govcloud routes`."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 from commands.deploy.plays import configure_tables
 from commands.tables import affected_servers_table, plan_tables, run_tables
-from govcloud.console import Console, Table
+from govcloud.console import Cell, Console, Table
 from govcloud.durations import format_duration
 from govcloud.text import Text
 
 if TYPE_CHECKING:
     from health.smoke_tests.verify import VerifyReport
+    from inventories.routes import RoutesReport, SubnetRoute
     from operations.deploy import DeployReport
     from operations.deployment_plan import DeploymentPlan
     from operations.maintenance.rollout import HostRollout
@@ -34,6 +35,15 @@ _DATA_COLUMNS = (
     Text("change", "变更"),
 )
 _DURATION, _REBOOTED = Text("duration", "用时"), Text("host rebooted", "整台主机")
+_COLUMNS = (
+    Text("site", "数据中心"),
+    Text("department", "部门"),
+    Text("zone", "网络区"),
+    Text("subnet", "子网"),
+    Text("next hop", "下一跳"),
+)
+_PLANNED = Text("not known until deployed", "部署后可知")
+_UNKNOWN = Text("unknown", "未知")
 
 
 def deployment_plan_tables(plan: DeploymentPlan) -> Iterator[Table]:
@@ -109,3 +119,14 @@ def rollout_tables(rebuilt: HostRollout | None, patched: HostRollout | None) -> 
 def _format_restarts(result: dict[str, Any]) -> str | Text:
     units = ", ".join(unit.removesuffix(".service") for unit in result.get("restarted", ()))
     return _REBOOTED if result.get("reboot") else units or "-"
+
+
+def routes_tables(report: RoutesReport) -> Iterator[Table]:
+    """Yield a table with one row per subnet."""
+    yield Table(_COLUMNS, tuple(_row(route) for route in report.routes))
+
+
+def _row(route: SubnetRoute) -> tuple[Cell, ...]:
+    subnet = route.subnet
+    hop = route.next_hop or (_UNKNOWN if route.built else _PLANNED)
+    return subnet.site, subnet.department, subnet.zone, str(subnet.cidr), hop

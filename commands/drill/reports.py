@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.drill.applications import build_application_tables
-from commands.drill.incident_summary import print_incident
+from commands.drill.summary import print_incident
 from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
 from govcloud.text import Text

@@ -8,9 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from commands.drill.applications import build_application_tables
-from commands.drill.incident_summary import print_incident
 from commands.drill.live import DrillProgressPrinter
-from commands.drill.summary import summarize_run, summary_table
+from commands.drill.summary import print_incident, summarize_run, summary_table
 from commands.drill.tables import (
     build_failover_table,
     planned_steps_table,

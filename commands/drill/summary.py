@@ -1,20 +1,26 @@
-"""The summary of a finished drill: objectives next to measurements, as a table and as JSON."""
+"""The summary of a finished drill or incident: its measurements, next to the objectives or the decisions taken."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from commands.drill.client_status import CLIENT_KINDS, has_duplicate_kind
 from commands.drill.events import NOT_MEASURED, format_longest_outage, format_rows_lost
-from govcloud.console import Cell, Table
+from govcloud.console import Cell, Console, Table
 from govcloud.text import NOTHING, Text
+from govcloud.wrapping import MAX_WIDTH
 from topology.language.labels import VERDICTS
 
 _OUTAGE_KEYS = ("seconds", "low_s", "high_s", "resolution_s", "held", "attempts", "failed")
 _OPTIONAL_KEYS = ("objects", "applications", "environment", "not_tested")
 _ENVIRONMENTS = {"lab": Text("lab", "实验环境"), "production": Text("production", "生产环境")}
 _ROW_COUNT_KEYS = ("acknowledged", "lost", "recovered", "unexpected", "indeterminate_present", "indeterminate_absent")
+_RESULTS = {
+    "pass": Text("met", "已达到"),
+    "fail": Text("MISSED", "未达到"),
+    "unknown": Text("unknown whether it was met", "无法确定是否达到"),
+}
 
 
 def summarize_run(report: Mapping[str, Any], verdict: str, page: str) -> dict[str, Any]:
@@ -123,3 +129,32 @@ def _describe_rpo(summary: Mapping[str, Any]) -> Text:
         return Text(f"at most {rows}", f"不超过 {rows} 条") if rows else Text("none", "不得丢失")
     limit = promised.get("rpo_s")
     return NOTHING if limit is None else Text(f"none older than {limit:g} s", f"不早于故障前 {limit:g} 秒")
+
+
+def print_incident(console: Console, report: Mapping[str, Any]) -> None:
+    """Print the `incident` section of a report. A command stays outside the table, which would fold it."""
+    from dr_drills.evidence.report.incident_text import describe_saved_copy
+
+    incident = report["incident"]
+    columns = (Text("incident", "事件"), Text(incident["id"], incident["id"]))
+    console.say("")
+    console.print_table(Table(columns, tuple(_list_rows(report)), max_width=MAX_WIDTH))
+    for copy in incident["saved"]:
+        console.say(describe_saved_copy(copy))
+        console.say(f"  {copy['command']}")
+
+
+def _list_rows(report: Mapping[str, Any]) -> Iterator[tuple[Text, Text]]:
+    from dr_drills.evidence.report.incident_text import describe_decision, list_findings
+
+    incident, rules = report["incident"], {one["rule"]: one for one in report["reasons"]}
+    yield from list_findings(incident)
+    for number, decision in enumerate(incident["decisions"]):
+        yield NOTHING if number else Text("decisions", "决策"), describe_decision(decision)
+    for rule, name, key in (("R01", "RTO", "rto_s"), ("R02", "RPO", "rpo_s")):
+        limit, result = incident["runs"][0][key], _RESULTS[rules.pop(rule)["verdict"]]
+        yield Text(name, name), Text(f"at most {limit:g} s: {result.en}", f"不超过 {limit:g} 秒：{result.zh}")
+    for rule, one in rules.items():
+        if one["verdict"] != "pass":
+            yield Text(rule, rule), Text(one["en"], one["zh"])
+    yield Text("verdict", "结论"), VERDICTS[report["verdict"]]

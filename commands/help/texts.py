@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from commands.help.app import APP_COMMAND_HELP
 from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
-from commands.help.lab import LAB_COMMAND_HELP
-from commands.help.state import STATE_BACKEND_COMMAND_HELP
-from commands.help.usage import USAGE_COMMAND_HELP, USAGE_GROUP_HELP
 from govcloud.text import Text
+
+_USAGE_EXAMPLE = "topology/jinan.yaml"
+_ADD = f"govcloud app add {EXAMPLE_TOPOLOGY} justice cases --template small-app --tier standard"
+_HOTLINE = f"{EXAMPLE_TOPOLOGY} petitions-hotline"
 
 _EXAMPLE = EXAMPLE_TOPOLOGY
 _SIGNER = "--as li.na --key ~/.ssh/id_ed25519"
@@ -28,7 +28,13 @@ GROUP_HELP: dict[str, CommandHelp] = {
         ),
         (f"govcloud app list {_EXAMPLE}",),
     ),
-    "usage": USAGE_GROUP_HELP,
+    "usage": CommandHelp(
+        Text(
+            "Record and bill what the departments use, and plan sizes and capacity.",
+            "记录各部门的用量并计费，规划规格与容量。",
+        ),
+        (f"govcloud usage report {_USAGE_EXAMPLE}",),
+    ),
     "state": CommandHelp(
         Text(
             "Inspect the deployment state, and repair or move its backend.",
@@ -251,7 +257,27 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         ),
         ("govcloud state verify", f"govcloud state verify {_EXAMPLE}"),
     ),
-    **STATE_BACKEND_COMMAND_HELP,
+    "state sync": CommandHelp(
+        Text(
+            "Repair a state backend. Use it if the backend is empty, restored from a backup or has diverged.",
+            "修复为空、已从备份恢复或与本机状态分叉的状态后端。",
+        ),
+        (f"govcloud state sync {EXAMPLE_TOPOLOGY}", f"govcloud state sync {EXAMPLE_TOPOLOGY} --prefer local"),
+    ),
+    "state adopt": CommandHelp(
+        Text(
+            "Replace the local state with the state in the backend. The local files are backed up first.",
+            "用状态后端中的状态替换本机状态；本机文件会先行备份。",
+        ),
+        (f"govcloud state adopt {EXAMPLE_TOPOLOGY}",),
+    ),
+    "state move": CommandHelp(
+        Text(
+            "Move a cloud's state to another backend, or add or replace replicas of the backend.",
+            "将云的状态迁移到另一个状态后端，或增加、替换状态后端的副本。",
+        ),
+        (f"govcloud state move {EXAMPLE_TOPOLOGY} --to s3://govcloud/state",),
+    ),
     "join": CommandHelp(
         Text(
             "Set up this machine from a shared state backend. Fetch the state and the last deployed topologies.",
@@ -322,9 +348,147 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         Text("List the drill runs and automatic failovers of a cloud.", "列出某个云的历次演练与自动切换记录。"),
         (f"govcloud drill history {_EXAMPLE}",),
     ),
-    **APP_COMMAND_HELP,
-    **USAGE_COMMAND_HELP,
-    **LAB_COMMAND_HELP,
+    "app add": CommandHelp(
+        Text(
+            "Add an application to the topology file. Checks quota, site capacity and database connections.",
+            "将新应用写入拓扑文件；须通过校验，且配额、中心容量与数据库连接数均足够。",
+        ),
+        (
+            f"{_ADD} --from redmine --dr-count 1 --size-gb attachments=50 --allow-drills all",
+            f"{_ADD} --database citizen-db",
+        ),
+    ),
+    "app probe": CommandHelp(
+        Text(
+            "Try an application's probe against a URL, and show each step. It writes and deletes one test record.",
+            "对指定 URL 试运行应用的探针并显示每个步骤；会写入并删除一条测试记录。",
+        ),
+        (
+            "govcloud app probe redmine --url http://127.0.0.1:3000 --secret probe_key=key.txt",
+            f"govcloud app probe {_HOTLINE} --url https://hotline.example.org --secret probe_key=key.txt",
+        ),
+    ),
+    "app list": CommandHelp(
+        Text(
+            "List the applications, who manages each, and whether its data is protected.",
+            "列出各应用、其运行方式及数据是否受到保护。",
+        ),
+        (f"govcloud app list {EXAMPLE_TOPOLOGY}",),
+    ),
+    "app load": CommandHelp(
+        Text(
+            "Load existing data into a managed application. Files go into a folder or bucket, a dump into a database.",
+            "将现有文件复制到托管应用的文件夹或存储桶，或将转储文件载入数据库。",
+        ),
+        (
+            f"govcloud app load {_HOTLINE} attachments --from old-server/files",
+            "govcloud app load city.yaml news-site db --from site.sql.gz",
+            "govcloud app load city.yaml cases db --from cases.dump --source-role web",
+        ),
+    ),
+    "app credentials": CommandHelp(
+        Text(
+            "Print an application's connection details, including its passwords and secrets.",
+            "输出应用的连接信息，包括口令与密钥。",
+        ),
+        (f"govcloud app credentials {_HOTLINE}", f"govcloud app credentials {_HOTLINE} --output hotline-access"),
+    ),
+    "app secret": CommandHelp(
+        Text(
+            "Set or rotate an application's secret, database password or S3 key. The next deploy applies it.",
+            "设置或轮换应用的某个密钥、数据库口令或 S3 密钥；下次部署时生效。",
+        ),
+        (
+            f"govcloud app secret {_HOTLINE} sms_token --from-file token.txt",
+            f"govcloud app secret {_HOTLINE} db --rotate",
+        ),
+    ),
+    "app certificate": CommandHelp(
+        Text(
+            "Set the TLS certificate for a managed application's own domain. The next deploy applies it.",
+            "设置托管应用自有域名的 TLS 证书；下次部署时生效。",
+        ),
+        (f"govcloud app certificate {_HOTLINE} --certificate chain.pem --key key.pem",),
+    ),
+    "usage record": CommandHelp(
+        Text("Take one reading of usage and load. It does not lock the cloud.", "采集一次用量与负载；不会锁定该云。"),
+        (f"govcloud usage record {_USAGE_EXAMPLE}",),
+    ),
+    "usage report": CommandHelp(
+        Text(
+            "Show the usage, cost, budgets and savings of a month or a year.",
+            "显示某月或某年的用量、费用、预算与节省额。",
+        ),
+        (f"govcloud usage report {_USAGE_EXAMPLE} --output bill.csv --output bill.html",),
+    ),
+    "usage plan": CommandHelp(
+        Text("Check a year's demand requests against the sites' capacity.", "对照各中心的容量检查年度需求计划。"),
+        ("govcloud usage plan topology/zhoushan.yaml --year 2027",),
+    ),
+    "usage advise": CommandHelp(
+        Text("Find servers that are larger than their measured load needs.", "根据实测负载找出规格过大的服务器。"),
+        (f"govcloud usage advise {_USAGE_EXAMPLE} --output smaller.patch",),
+    ),
+    "lab check": CommandHelp(
+        Text(
+            "Check whether this machine can run the lab, and list what is missing.",
+            "检查本机能否运行实验环境，并指出缺少什么。",
+        ),
+        (f"govcloud lab check {_EXAMPLE}",),
+    ),
+    "lab up": CommandHelp(
+        Text(
+            "Start the sites of a topology as real OpenStack clouds and write clouds.yaml.",
+            "把拓扑中的数据中心建成真实的 OpenStack，并写出 clouds.yaml。",
+        ),
+        (f"govcloud lab up {_EXAMPLE}",),
+    ),
+    "lab down": CommandHelp(
+        Text("Stop the lab and remove everything it created.", "拆除实验环境，并清除其创建的全部内容。"),
+        (f"govcloud lab down {_EXAMPLE}",),
+    ),
+    "lab status": CommandHelp(
+        Text("Show which parts of the lab are running.", "显示实验环境的运行情况。"),
+        (f"govcloud lab status {_EXAMPLE}",),
+    ),
+    "lab cut": CommandHelp(
+        Text(
+            "Disconnect sites, links, carriers or hosts. Traffic within a disconnected site is not affected.",
+            "切断数据中心、线路、运营商或主机；数据中心内部不受影响。",
+        ),
+        (f"govcloud lab cut {_EXAMPLE} --site donghai", f"govcloud lab cut {_EXAMPLE} --link donghai-anxi-unicom"),
+    ),
+    "lab slow": CommandHelp(
+        Text(
+            "Degrade WAN links: add latency or packet loss, or limit bandwidth.",
+            "劣化线路：增加时延、丢包，或限制带宽。",
+        ),
+        (f"govcloud lab slow {_EXAMPLE} --carrier telecom --latency 20 --loss 1",),
+    ),
+    "lab heal": CommandHelp(
+        Text(
+            "Undo `lab cut` and `lab slow`, everywhere or for the given targets.",
+            "撤销全部或指定对象的断网与线路劣化。",
+        ),
+        (f"govcloud lab heal {_EXAMPLE}", f"govcloud lab heal {_EXAMPLE} --site donghai"),
+    ),
+    "lab power": CommandHelp(
+        Text(
+            "Cut the power of sites, feeds or hosts abruptly, or restore it. A site's servers then stay off.",
+            "立即切断数据中心、供电线路或主机的电源，或恢复供电。数据中心恢复供电后，其云服务器仍保持关机。",
+        ),
+        (f"govcloud lab power off {_EXAMPLE} --feed grid-west", f"govcloud lab power on {_EXAMPLE} --feed grid-west"),
+    ),
+    "lab shell": CommandHelp(
+        Text(
+            "Open a shell on a host, or on the operator workstation of a site.",
+            "在主机或数据中心的运维终端上打开命令行。",
+        ),
+        (
+            f"govcloud lab shell {_EXAMPLE} citizen-db-donghai-1",
+            f"govcloud lab shell {_EXAMPLE} donghai -- ping -c 1 10.250.0.1",
+        ),
+    ),
     "report show": CommandHelp(
         Text(
             "Regenerate a drill's report from its journal and show it. The exit code reflects the verdict.",

@@ -2,12 +2,70 @@
 
 from __future__ import annotations
 
+from typing import Annotated, Literal
+
+import typer
+
 from commands import options as o
-from commands.lab import options as lab_options
+from commands.parameters import build_argument, build_option, choose_help
 from commands.registration import command, create_group
 from govcloud.console import Console
 
 lab = create_group("lab")
+FaultSites = Annotated[list[str], build_option("--site", "the target site (repeatable)", "目标数据中心（可重复）", "S")]
+FaultLinks = Annotated[
+    list[str],
+    build_option(
+        "--link",
+        "the target link, as named by `lab status` (repeatable)",
+        "目标线路，名称见 `lab status`（可重复）",
+        "L",
+    ),
+]
+FaultCarriers = Annotated[
+    list[str], build_option("--carrier", "all links of this carrier (repeatable)", "该运营商的所有线路（可重复）", "C")
+]
+FaultHosts = Annotated[
+    list[str],
+    build_option(
+        "--host", "the target server, which must be booted (repeatable)", "目标服务器，须已启动（可重复）", "H"
+    ),
+]
+OffOrOn = Annotated[Literal["off", "on"], build_argument("off|on", "cut or restore the power", "断电或恢复供电")]
+FaultFeeds = Annotated[
+    list[str], build_option("--feed", "all sites on this power feed", "使用此供电线路的所有数据中心", "F")
+]
+HostOrSite = Annotated[str, build_argument("NAME", "a host or a site", "主机或数据中心")]
+ShellCommand = Annotated[
+    list[str], build_argument("[-- COMMAND...]", "command to run instead of a shell", "要执行的命令，代替交互式命令行")
+]
+AddedLatency = Annotated[
+    float,
+    typer.Option(
+        "--latency", metavar="MS", min=0, max=10000, help=choose_help("added one-way latency in ms", "单程增加的毫秒数")
+    ),
+]
+PacketLoss = Annotated[
+    float,
+    typer.Option("--loss", metavar="PERCENT", min=0, max=100, help=choose_help("packet loss", "丢包率（百分比）")),
+]
+BandwidthLimit = Annotated[
+    float | None,
+    typer.Option(
+        "--bandwidth", metavar="MBPS", min=0.1, help=choose_help("bandwidth limit in Mbit/s", "带宽上限（Mbit/s）")
+    ),
+]
+MaybeBoot = Annotated[
+    Literal["services", "all"] | None,
+    build_option(
+        "--boot",
+        "which lab servers really boot: service hosts only, or all; remembered for later runs",
+        "实际启动哪些实验环境服务器：仅服务主机或全部；后续运行沿用此设置",
+    ),
+]
+KeepDatabases = Annotated[
+    bool, build_option("--keep", "keep the lab's databases for the next `lab up`", "保留数据库供下次 up 使用")
+]
 
 
 @command(lab, "check", "lab")
@@ -18,14 +76,14 @@ def lab_check(console: Console, path: o.MaybeTopology = None) -> int:
 
 
 @command(lab, "up", "lab")
-def lab_up(console: Console, path: o.Topology, boot: lab_options.MaybeBoot = None) -> int:
+def lab_up(console: Console, path: o.Topology, boot: MaybeBoot = None) -> int:
     from commands.lab import sites as c
 
     return c.start_lab(console, path, boot)
 
 
 @command(lab, "down", "lab")
-def lab_down(console: Console, path: o.Topology, keep: lab_options.KeepDatabases = False) -> int:
+def lab_down(console: Console, path: o.Topology, keep: KeepDatabases = False) -> int:
     from commands.lab import sites as c
 
     return c.stop_lab(console, path, keep=keep)
@@ -42,10 +100,10 @@ def lab_status(console: Console, path: o.Topology) -> int:
 def lab_cut(
     console: Console,
     path: o.Topology,
-    site: lab_options.FaultSites = [],
-    link: lab_options.FaultLinks = [],
-    carrier: lab_options.FaultCarriers = [],
-    host: lab_options.FaultHosts = [],
+    site: FaultSites = [],
+    link: FaultLinks = [],
+    carrier: FaultCarriers = [],
+    host: FaultHosts = [],
 ) -> int:
     from commands.lab import faults as c
 
@@ -56,12 +114,12 @@ def lab_cut(
 def lab_slow(
     console: Console,
     path: o.Topology,
-    site: lab_options.FaultSites = [],
-    link: lab_options.FaultLinks = [],
-    carrier: lab_options.FaultCarriers = [],
-    latency: lab_options.AddedLatency = 0.0,
-    loss: lab_options.PacketLoss = 0.0,
-    bandwidth: lab_options.BandwidthLimit = None,
+    site: FaultSites = [],
+    link: FaultLinks = [],
+    carrier: FaultCarriers = [],
+    latency: AddedLatency = 0.0,
+    loss: PacketLoss = 0.0,
+    bandwidth: BandwidthLimit = None,
 ) -> int:
     from commands.lab import faults as c
 
@@ -74,10 +132,10 @@ def lab_slow(
 def lab_heal(
     console: Console,
     path: o.Topology,
-    site: lab_options.FaultSites = [],
-    link: lab_options.FaultLinks = [],
-    carrier: lab_options.FaultCarriers = [],
-    host: lab_options.FaultHosts = [],
+    site: FaultSites = [],
+    link: FaultLinks = [],
+    carrier: FaultCarriers = [],
+    host: FaultHosts = [],
 ) -> int:
     from commands.lab import faults as c
 
@@ -87,11 +145,11 @@ def lab_heal(
 @command(lab, "power", "lab")
 def lab_power(
     console: Console,
-    action: lab_options.OffOrOn,
+    action: OffOrOn,
     path: o.Topology,
-    site: lab_options.FaultSites = [],
-    feed: lab_options.FaultFeeds = [],
-    host: lab_options.FaultHosts = [],
+    site: FaultSites = [],
+    feed: FaultFeeds = [],
+    host: FaultHosts = [],
 ) -> int:
     from commands.lab import power as c
 
@@ -100,9 +158,7 @@ def lab_power(
 
 
 @command(lab, "shell", "lab")
-def lab_shell(
-    console: Console, path: o.Topology, name: lab_options.HostOrSite, words: lab_options.ShellCommand = []
-) -> int:
+def lab_shell(console: Console, path: o.Topology, name: HostOrSite, words: ShellCommand = []) -> int:
     from commands.lab import power as c
 
     return c.exec_shell(console, path, name, words)

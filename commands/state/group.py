@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+import os
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
 from commands import options as o
 from commands.registration import LANG, command, create_group
 from commands.terminal import create_terminal
-from govcloud.console import Console
+from govcloud.console import Console, Table
+from govcloud.errors import GateRefused
+from govcloud.home import StateDirectory, get_state_directory
 from govcloud.text import Text
+
+if TYPE_CHECKING:
+    from stacks.store.repair import BackendReport
 
 state = create_group("state")
 
@@ -64,11 +72,11 @@ def state_recover(
     yes: o.Yes = False,
     parallel: o.Parallel = 4,
 ) -> int:
-    from commands.state import recover as c
+    from commands.state.recover import recover_state, recover_tables
     from stacks.rollout.options import RunOptions
 
     options = RunOptions(tuple(site), parallel=parallel, yes=yes)
-    return console.print_report(c.recover_state(path, options, key, create_terminal(console)), c.recover_tables)
+    return console.print_report(recover_state(path, options, key, create_terminal(console)), recover_tables)
 
 
 @command(state, "verify", "state")
@@ -82,26 +90,55 @@ def state_verify(console: Console, path: o.TopologyOrAll = None) -> int:
 
 @command(state, "sync", "state")
 def state_sync(console: Console, path: o.Topology, prefer: PreferredSide = None, yes: o.Yes = False) -> int:
-    from commands.state import backend as c
     from stacks.store.repair import sync_backend
 
-    report = sync_backend(c.find_state_directory(path), prefer, c.create_confirmation(console, yes=yes), console.note)
-    return console.print_report(report, c.backend_tables)
+    report = sync_backend(find_state_directory(path), prefer, create_confirmation(console, yes=yes), console.note)
+    return console.print_report(report, backend_tables)
 
 
 @command(state, "adopt", "state")
 def state_adopt(console: Console, path: o.Topology, yes: o.Yes = False) -> int:
-    from commands.state import backend as c
     from stacks.store.repair import adopt_backend
 
-    report = adopt_backend(c.find_state_directory(path), c.create_confirmation(console, yes=yes), console.note)
-    return console.print_report(report, c.backend_tables)
+    report = adopt_backend(find_state_directory(path), create_confirmation(console, yes=yes), console.note)
+    return console.print_report(report, backend_tables)
 
 
 @command(state, "move", "state")
 def state_move(console: Console, path: o.Topology, to: NewBackendUrl, yes: o.Yes = False) -> int:
-    from commands.state import backend as c
     from stacks.store.moving import move_backend
 
-    report = move_backend(c.find_state_directory(path), to, c.create_confirmation(console, yes=yes), console.note)
-    return console.print_report(report, c.backend_tables)
+    report = move_backend(find_state_directory(path), to, create_confirmation(console, yes=yes), console.note)
+    return console.print_report(report, backend_tables)
+
+
+def find_state_directory(path: Path) -> StateDirectory:
+    from topology.load import load_cloud
+
+    return get_state_directory(load_cloud(path).name, os.environ)
+
+
+def create_confirmation(console: Console, *, yes: bool) -> Callable[[Text], None]:
+    """Return a function that shows what is about to happen and raises GateRefused unless the operator agrees."""
+
+    def confirm(summary: Text) -> None:
+        console.note(summary)
+        if not yes and not create_terminal(console).confirm(
+            Text("Type yes to continue:", "请输入 yes 以继续："), "yes"
+        ):
+            raise GateRefused(Text("not confirmed; nothing was changed", "未确认；未做任何更改"), code="not-confirmed")
+
+    return confirm
+
+
+def backend_tables(report: BackendReport) -> Iterator[Table]:
+    yield Table(
+        (Text("backend replica in use", "使用中的状态后端副本"),), tuple((address,) for address in report.replicas)
+    )
+    for title, paths in (
+        (Text("changed on this machine", "本机已改变的文件"), report.changed_files),
+        (Text("changed on both sides", "双方均有改动的文件"), report.conflicts),
+        (Text("replaced files are saved in", "被替换的文件保存在"), (str(report.backup),) if report.backup else ()),
+    ):
+        if paths:
+            yield Table((title,), tuple((path,) for path in paths))

@@ -14,7 +14,7 @@ from govcloud.text import Text
 if TYPE_CHECKING:
     from govcloud.home import StateDirectory
     from stacks.rollout.options import RunOptions
-    from stacks.rollout.recover_report import RecoverReport
+    from stacks.rollout.recover import RecoverReport
     from stacks.rollout.terminal import Terminal
 
 _PROBLEM_COLUMNS = (Text("stack", "堆栈"), Text("problem", "问题"))
@@ -29,8 +29,7 @@ def recover_state(path: Path, options: RunOptions, keys: Sequence[Path], termina
     """Rebuild the Pulumi state from the sites' resources. Warn if the secrets file must be restored from a backup."""
     from inventories.vault import SECRETS_FILE
     from playbooks.controller.deployed_cloud import open_cloud
-    from stacks.rollout.private_keys import read_private_key
-    from stacks.rollout.recover import RecoverInputs
+    from stacks.rollout.recover import RecoverInputs, read_private_key
     from stacks.rollout.recover import recover as rebuild
 
     cloud = open_cloud(path, terminal.note)

@@ -53,7 +53,7 @@ class RecordedRun:
     @property
     def is_running(self) -> bool:
         """Whether a process on this machine is executing the run."""
-        return _is_lock_held(self.folder / LOCK_FILE)
+        return is_lock_held(self.folder / LOCK_FILE)
 
 
 def get_drills_directory(state_directory: StateDirectory) -> Path:
@@ -145,7 +145,7 @@ def _describe_interrupted_production_drill(run: RecordedRun, faults: str, topolo
     )
 
 
-def _is_lock_held(lock: Path) -> bool:
+def is_lock_held(lock: Path) -> bool:
     """Return whether a running process holds a lock. The kernel releases the locks of dead processes."""
     try:
         with lock.open("rb") as file:

@@ -8,7 +8,7 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, warning
 from health.postgresql.view import DatabaseView
-from health.probes.watches import TENANT_WATCH
+from health.probes.exporter import TENANT_WATCH
 from health.service_checks import HealthRule
 from health.stalls import report_silent_watches, report_stalls, select_watches
 from health.verdicts import Verdict

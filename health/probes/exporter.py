@@ -1,19 +1,18 @@
-"""Reads a host's node exporter metrics: clock, disks, round-trip times to other sites, and backup ages."""
+"""Reads a host's node exporter metrics: clock, disks, round-trip times, backup ages, failover agent and watches."""
 
 from __future__ import annotations
 
 import math
 import re
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from govcloud.parallel import NoAnswer, Unknown
 from govcloud.text import Text
 from health.probes.data_flows import FlowReading, parse_flow_metrics
-from health.probes.failover import AgentReading, parse_agent_metrics
 from health.probes.http_client import ProbeClient
-from health.probes.watches import WatchReading, parse_watch_metrics
 
 PORT = 9100
 ARCHIVE_QUEUE_METRIC = "govcloud_archive_queue_oldest_timestamp_seconds"
@@ -29,6 +28,7 @@ The hundreds of package samples are parsed separately, so that each search for a
 """
 LABEL_PATTERN = re.compile(r'(\w+)="([^"\\]*(?:\\.[^"\\]*)*)"')
 Sample = tuple[str, dict[str, str], float]
+TENANT_WATCH = "tenants"
 
 
 @dataclass(frozen=True)
@@ -88,6 +88,117 @@ class SystemStatus:
     time_source: bool | None = None
     time_declared: bool = False
     host_package: str | None = None
+
+
+@dataclass(frozen=True)
+class LastFailover:
+    """The latest automatic failover of a cluster: its Unix time, the old primary and the new one."""
+
+    at: float
+    source: str
+    target: str
+
+
+@dataclass(frozen=True)
+class FailoverCount:
+    """The number of automatic failovers of a cluster, and how many more its rate limit permits now."""
+
+    total: int
+    remaining: int
+    last: LastFailover | None = None
+
+
+@dataclass(frozen=True)
+class AgentReading:
+    """The metrics that a failover agent last published.
+
+    `silent_seconds` is the time since the agent last reported, infinite if it never has. `counts` has the number of
+    automatic failovers, by database cluster.
+    """
+
+    silent_seconds: float = math.inf
+    counts: Mapping[str, FailoverCount] = field(default_factory=dict)
+
+
+def parse_agent_metrics(samples: Sequence[tuple[str, dict[str, str], float]], host_time: float) -> AgentReading:
+    """Extract the failover agent's metrics from a host's Prometheus samples; ages use the host's own clock."""
+
+    def select(metric: str) -> dict[str, tuple[dict[str, str], float]]:
+        return {labels.get("scope", ""): (labels, value) for name, labels, value in samples if name == metric}
+
+    reported = select("govcloud_failover_agent_timestamp_seconds")
+    remaining = {scope: int(value) for scope, (_, value) in select("govcloud_failovers_remaining").items()}
+    last = {
+        scope: LastFailover(at, labels["from"], labels["to"])
+        for scope, (labels, at) in select("govcloud_failover_last_timestamp_seconds").items()
+    }
+    counts = {
+        scope: FailoverCount(int(total), remaining[scope], last.get(scope))
+        for scope, (_, total) in select("govcloud_failovers_total").items()
+    }
+    return AgentReading(host_time - reported[""][1] if reported else math.inf, counts)
+
+
+class WriteStall(NamedTuple):
+    cause: str
+    seconds: float
+
+
+class TenantOveruse(NamedTuple):
+    """A role's excessive use of a shared resource `age` seconds ago, and whether sessions were ended for it."""
+
+    role: str
+    resource: str
+    was_ended: bool
+    age: float
+
+
+class DivergedSpace(NamedTuple):
+    """The bytes that a database host would need to save its diverged writes, and those that are free."""
+
+    needed: float
+    free: float
+
+
+@dataclass(frozen=True)
+class WatchReading:
+    """What the watches of one host last published.
+
+    `silent_seconds` is the time since each watch reported, by component or TENANT_WATCH. `stalls` is by component.
+    `diverged` has the number of transactions in each saved copy that nobody has reviewed, by path.
+    """
+
+    silent_seconds: Mapping[str, float] = field(default_factory=dict)
+    stalls: Mapping[str, WriteStall] = field(default_factory=dict)
+    overuses: tuple[TenantOveruse, ...] = ()
+    diverged: Mapping[str, float] = field(default_factory=dict)
+    rewind_refusal: str | None = None
+    diverged_space: DivergedSpace | None = None
+
+
+def parse_watch_metrics(samples: Sequence[tuple[str, dict[str, str], float]], host_time: float) -> WatchReading:
+    """Extract the watches' metrics from a host's Prometheus samples; ages use the host's own clock."""
+
+    def select(metric: str, *keys: str) -> list[tuple[list[str], float]]:
+        wanted = f"govcloud_{metric}"
+        return [([labels.get(key, "") for key in keys], value) for name, labels, value in samples if name == wanted]
+
+    reported = {component: at for (component,), at in select("stall_watch_timestamp_seconds", "component")}
+    reported.update((TENANT_WATCH, at) for _, at in select("tenant_watch_timestamp_seconds"))
+    stalls = select("write_stalled_seconds", "component", "cause")
+    overuses = select("tenant_overuse_timestamp_seconds", "owner", "resource", "action")
+    space = [value for kind in ("needed", "free") for _, value in select(f"diverged_space_{kind}_bytes")[:1]]
+    return WatchReading(
+        {watch: host_time - at for watch, at in reported.items()},
+        {component: WriteStall(cause, seconds) for (component, cause), seconds in stalls},
+        tuple(
+            TenantOveruse(role, resource, action == "ended", max(0.0, host_time - at))
+            for (role, resource, action), at in overuses
+        ),
+        {path: count for (path,), count in select("diverged_transactions", "path")},
+        next((reason for (reason,), value in select("rewind_refused", "reason") if value), None),
+        DivergedSpace(*space) if len(space) == 2 else None,
+    )
 
 
 @dataclass(frozen=True)

@@ -11,8 +11,7 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from govcloud.times import format_time
 from health.findings import HealthFinding, failed, unknown
-from health.probes.exporter import read_host
-from health.probes.failover import AgentReading, FailoverCount
+from health.probes.exporter import AgentReading, FailoverCount, read_host
 from health.readings import Readings
 from health.service_checks import HealthRule
 from inventories.components import Component

@@ -9,8 +9,7 @@ from typing import Any
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.findings import HealthFinding, failed, probe_failure, unknown, warning
-from health.probes.exporter import HostReading, read_host
-from health.probes.watches import DivergedSpace
+from health.probes.exporter import DivergedSpace, HostReading, read_host
 from health.readings import Readings
 from health.service_checks import HealthRule
 from health.stalls import select_watches

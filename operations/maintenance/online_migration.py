@@ -7,8 +7,7 @@ from math import inf
 
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
-from operations.data_flows.actions import AlreadyCutOver, perform_change, plan_actions
-from operations.data_flows.waves import measure_open_window
+from operations.data_flows.actions import AlreadyCutOver, measure_open_window, perform_change, plan_actions
 from operations.maintenance.migrate import MigrationResult
 from operations.restore.report import record_restore_run
 from operations.restore.service import RestoreService

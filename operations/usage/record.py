@@ -5,37 +5,44 @@ Nothing here may call `try_pull_state`, as the inventory's loaders do, because i
 
 from __future__ import annotations
 
+import hmac
 import time
-from collections.abc import Callable, Mapping
+from base64 import b64encode
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from email.utils import formatdate
 from functools import partial
 from importlib import import_module
 from ipaddress import IPv4Address
 from pathlib import Path
 from typing import TypeVar
+from urllib.parse import quote, urlencode
+from xml.etree import ElementTree as ET
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.home import get_state_directory
-from govcloud.parallel import Unknown, call_parallel
+from govcloud.parallel import NoAnswer, Unknown, call_parallel
 from govcloud.text import Text
+from health.probes import exporter
 from health.probes.credentials import ProbeCredentials
 from health.probes.exporter import read_host
-from health.probes.http_client import ProbeClient
+from health.probes.http_client import CA_MISSING, ProbeClient
 from inventories.connections import HostRoute, set_routes
 from inventories.jumps import JumpChain, write_jump_config
 from inventories.loading import runtime_name
 from inventories.process_dirs import own_process_dir
 from inventories.runtime import create_runtime_dir
+from inventories.settings.object_store import access_key
 from inventories.vault import SECRETS_FILE, Vault
-from operations.usage.hosts import find_database_bytes, measure_account_bytes, measure_memory_mib
 from operations.usage.readings import BYTES_PER_MIB, MeteredResource, UsageReading, build_load_key
-from operations.usage.sites import SiteUsageReader
+from operations.usage.sites import SiteUsageReader, require_same_time
 from operations.usage.store import LoadSample, UsageStore, locate_usage_file, open_usage_store
 from stacks.encryption import open_secrets
 from stacks.sites import call_catching_errors
 from topology.derived.applications import ResolvedNeed, list_applications
 from topology.derived.hostnames import server_name
+from topology.kinds.object_store import PORT
 from topology.model import Cloud
 
 PHASE_TIMEOUT_S = 600
@@ -48,6 +55,7 @@ _SITE_SOURCES = {
 }
 _Result = TypeVar("_Result")
 SourceResults = dict[str, UsageReading | Unknown]
+PAGE_SIZE = 1000
 
 
 @dataclass(frozen=True)
@@ -207,3 +215,73 @@ def _sample_loads(cloud: Cloud, reader: SiteUsageReader, reading: UsageReading) 
     with ThreadPoolExecutor(PARALLEL_SAMPLES) as pool:
         samples = zip(reading.resources.items(), pool.map(sample, reading.resources), strict=True)
         return {build_load_key(*server): one for server, one in samples if one}
+
+
+def find_database_bytes(hosts: Sequence[exporter.HostReading | Unknown], database: str) -> int:
+    """Return a database's size from the metrics of its cluster's hosts. Raises NoAnswer if no primary reports it."""
+    for host in hosts:
+        if not isinstance(host, Unknown) and database in host.database_sizes:
+            require_same_time(host.skew)
+            return int(host.database_sizes[database].used_bytes)
+    what = Text("no reachable primary reports the size of this database", "没有可达的主库报告该数据库的大小")
+    raise NoAnswer(what, code="usage-size-unknown")
+
+
+def measure_account_bytes(web: ProbeClient, addresses: Sequence[str], need: ResolvedNeed) -> int:
+    """Return the size of all objects of an S3 account, from the first server that lists them. Raises NoAnswer."""
+    failure = NoAnswer(CA_MISSING, code="probe-ca-missing")
+    for address in addresses:
+        for secret in web.keys.passwords_of(need.secret_name) if web.keys else ():
+            try:
+                return _sum_objects(web, address, need.storage_name, secret)
+            except NoAnswer as error:
+                failure = error
+    raise failure
+
+
+def _sum_objects(web: ProbeClient, address: str, account: str, secret: str) -> int:
+    def fetch_listing(path: str, query: str = "") -> ET.Element:
+        headers = sign_s3_request(account, secret, "GET", path)
+        response = web.request("GET", f"https://{address}:{PORT}{path}?{query}", None, headers)
+        if response.status != 200:
+            what = Text(
+                f"{address} refused the listing (HTTP {response.status})",
+                f"{address} 拒绝列举（HTTP {response.status}）",
+            )
+            raise NoAnswer(what, code="usage-size-unknown")
+        return ET.fromstring(response.body)  # noqa: S314 - written by the cloud's own Swift, and limited in size
+
+    total = 0
+    for bucket in fetch_listing("/").iterfind(".//{*}Bucket/{*}Name"):
+        # URL encoding keeps control characters in the objects' names out of the XML.
+        query = {"list-type": 2, "encoding-type": "url", "max-keys": PAGE_SIZE}
+        while True:
+            page = fetch_listing(f"/{quote(bucket.text or '')}", urlencode(query))
+            total += sum(int(size.text or 0) for size in page.iterfind("{*}Contents/{*}Size"))
+            if not (token := page.findtext("{*}NextContinuationToken")):
+                break
+            query["continuation-token"] = token
+    return total
+
+
+def sign_s3_request(account: str, secret: str, method: str, path: str) -> dict[str, str]:
+    """Return the headers of S3's signature version 2. obstore, which signs the probes, cannot sign a listing."""
+    date, content_type = formatdate(time.time(), usegmt=True), "application/octet-stream"
+    signature = hmac.digest(secret.encode(), f"{method}\n\n{content_type}\n{date}\n{path}".encode(), "sha1")
+    authorization = f"AWS {access_key(account)}:{b64encode(signature).decode()}"
+    return {"Date": date, "Content-Type": content_type, "Authorization": authorization}
+
+
+def measure_memory_mib(web: ProbeClient, address: str, flavor_mib: int) -> float | None:
+    """Return the memory that a server uses, or None if no node exporter reports it.
+
+    The result is also None if the exporter reports more total memory than the flavor has. It is then describing
+    another machine, such as the host of a container.
+    """
+    try:
+        page = web.get(f"http://{address}:{exporter.PORT}/metrics?collect[]=meminfo").body.decode(errors="replace")
+    except NoAnswer:
+        return None
+    values = {name: value / BYTES_PER_MIB for name, _, value in exporter.parse_samples(page)}
+    total, available = (values.get(f"node_memory_{key}_bytes", -1) for key in ("MemTotal", "MemAvailable"))
+    return total - available if 0 <= available < total <= flavor_mib else None

@@ -10,10 +10,12 @@ from typing import Any, Literal
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
-from operations.usage.projects import map_projects
 from operations.usage.readings import MIB_PER_GIB, CaveatKind, MeteredResource, ServerEvent, UsageReading, name_server
+from stacks.names import parse_department
 from stacks.paging import Query, list_all_pages
-from stacks.sites import connect, list_objects, response_json
+from stacks.rollout.claims import find_domain_id
+from stacks.rollout.owners import parse_owner, read_mark
+from stacks.sites import Connection, connect, list_objects, response_json
 from topology.model import Cloud
 
 NOVA_VERSION = "2.58"
@@ -179,3 +181,24 @@ def require_same_time(skew_s: float) -> None:
 def _parse_time(text: str) -> int:
     parsed = datetime.fromisoformat(text)
     return int(parsed.replace(tzinfo=parsed.tzinfo or UTC).timestamp())
+
+
+def map_projects(connection: Connection, cloud: Cloud, site: str) -> tuple[dict[str, str], list[str]]:
+    """Return the department of each project ID, and the declared departments for which no project was found."""
+    tagged = list_objects(connection, "identity", "projects", {"tags": f"govcloud,{cloud.name}"})
+    departments = {project["id"]: _read_marked_department(project, cloud) or project["name"] for project in tagged}
+    declared = {name for name in cloud.departments if site in cloud.sites_of(name)}
+    if missing := declared - set(departments.values()):
+        # Keystone truncates long lists and has no pagination, and someone may have removed a project's tags.
+        domain = find_domain_id(connection, cloud.sites[site].domain)
+        for name in sorted(missing):
+            for project in list_objects(connection, "identity", "projects", {"domain_id": domain, "name": name}):
+                if _read_marked_department(project, cloud) or {"govcloud", cloud.name} <= set(project["tags"]):
+                    departments[project["id"]] = name
+    return departments, sorted(declared - set(departments.values()))
+
+
+def _read_marked_department(project: Mapping[str, Any], cloud: Cloud) -> str | None:
+    """Return the department that a project's ownership mark names. Renaming the project does not change the mark."""
+    stack = parse_owner(read_mark(project))
+    return parse_department(stack) if stack.startswith(f"{cloud.name}.") else None

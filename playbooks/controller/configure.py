@@ -32,12 +32,11 @@ from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.find_bundle import bundle_missing_error
 from playbooks.controller.leftovers import clear_leftovers
 from playbooks.controller.login import HostAccessBackends, check_logins
-from playbooks.controller.passes import PlayExecutor, PlaySequence
+from playbooks.controller.passes import PlayExecutor, PlaySequence, schedule_plays
 from playbooks.controller.plays import groups_by_host, read_plays
 from playbooks.controller.progress import PlayBoard
 from playbooks.controller.report import ConfigureReport, HostResult, RawRunResults, host_results
 from playbooks.controller.runner import run_plays
-from playbooks.controller.schedule import schedule_plays
 from playbooks.controller.selection import ConfigureOptions, HostSelection, select_hosts
 from stacks.rollout.locking import lock_cloud
 from stacks.rollout.stop import interruptible_prompt

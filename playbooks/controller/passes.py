@@ -1,11 +1,12 @@
-"""Runs all plays on the hosts, continues with the other hosts after a failure, and records each completed host."""
+"""Arranges the plays in stages and runs them, continues after a host's failure, and records each completed host."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from itertools import groupby
 from pathlib import Path
 from threading import Event, Lock
 from typing import Any
@@ -17,7 +18,6 @@ from playbooks.controller.failure_hints import sanitize_reason
 from playbooks.controller.plays import Play
 from playbooks.controller.progress import PlayBoard
 from playbooks.controller.runner import AnsibleRun, run_plays
-from playbooks.controller.schedule import Stage
 
 PLAYBOOKS_DIR = Path(__file__).resolve().parents[1]
 FINAL_PLAYBOOK = PLAYBOOKS_DIR / "configured.yml"
@@ -106,3 +106,37 @@ def _start_failed_error(ended: RunFinished) -> OutsideFailed:
         code="ansible-start-failed",
         fix=Text("run it again with --debug and report what it prints", "请加 --debug 重新执行并反馈输出内容"),
     )
+
+
+@dataclass(frozen=True)
+class Track:
+    """Plays that one Ansible process runs in order. Each runs on those of `hosts` that it targets."""
+
+    plays: tuple[Play, ...]
+    hosts: tuple[str, ...]
+
+
+Stage = tuple[Track, ...]
+
+
+def schedule_plays(plays: Sequence[Play], needed: Mapping[str, Sequence[Play]]) -> list[Stage]:
+    """Return the stages that give each host the plays that it needs. `plays` are all plays in the order of site.yml."""
+
+    def build_track(chosen: Sequence[Play]) -> Track:
+        hosts = (host for host, own in needed.items() if any(play in own for play in chosen))
+        return Track(tuple(chosen), tuple(hosts))
+
+    stages: list[Stage] = []
+    wanted = [play for play in plays if any(play in own for own in needed.values())]
+    for _, members in groupby(wanted, lambda play: play.stage):
+        chosen = list(members)
+        names = dict.fromkeys(play.track for play in chosen)
+        tracks = tuple(build_track([play for play in chosen if play.track == name]) for name in names)
+        # Two Ansible processes must not change one host at the same time.
+        if sum(len(track.hosts) for track in tracks) > len(build_track(chosen).hosts):
+            tracks = (build_track(chosen),)
+        # Ansible needs seconds to start, so plays that cannot overlap share a process.
+        if len(tracks) == 1 and stages and len(stages[-1]) == 1:
+            tracks = (build_track([*stages.pop()[0].plays, *chosen]),)
+        stages.append(tracks)
+    return stages

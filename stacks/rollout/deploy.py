@@ -19,10 +19,9 @@ from stacks.image_files import image_hashes
 from stacks.names import parse_department
 from stacks.rollout.apply_stack import StackApplier
 from stacks.rollout.backends import create_backends
-from stacks.rollout.build_lock import lock_for_build
 from stacks.rollout.deployed_topology import read_manifest, save_deployed_topology
 from stacks.rollout.effects import StackServer
-from stacks.rollout.locking import lock_workspace
+from stacks.rollout.locking import lock_for_build, lock_workspace
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport, StackPlan, StackStatus, plan_refusals
 from stacks.rollout.preview import DeployBackends, job_stage, make_plan

@@ -16,7 +16,6 @@ import pulumi
 from govcloud.files import sync_folder
 from stacks import names
 from stacks.access import read_site_access
-from stacks.deferred_resize import defer_resize
 from stacks.engine.deployment import Resource
 from stacks.engine.events import Op, RunOutcome
 from stacks.engine.journal import state_files
@@ -26,7 +25,7 @@ from stacks.engine.runner import Program, run_stack
 from stacks.engine.secrets import SecretsCipher
 from stacks.engine.state import StackState
 from stacks.inputs import FoundationInputs
-from stacks.program import build_shard, import_resources
+from stacks.program import build_shard, defer_resize, import_resources
 from stacks.rollout.engines import EMBEDDED, EngineOptions
 from stacks.rollout.owners import select_owned_object
 from stacks.shards import Shard

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from threading import Event
@@ -15,6 +15,7 @@ from stacks.engine.provider import UNUSABLE_KEY
 from stacks.engine.urns import PROVIDER_PREFIX
 from stacks.image_files import require_images
 from stacks.inputs import DepartmentInputs, FoundationInputs
+from stacks.names import parse_department
 from stacks.rollout.claims import ReadClaims
 from stacks.rollout.effects import (
     AffectedServers,
@@ -27,6 +28,7 @@ from stacks.rollout.effects import (
 from stacks.rollout.engines import Engine, EngineOptions
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import (
+    PlannedLoss,
     PlanReport,
     StackPlan,
     StackStatus,
@@ -39,11 +41,11 @@ from stacks.rollout.ports import find_port_changes, is_ingress_rule_change
 from stacks.rollout.records import BuildRecord
 from stacks.rollout.run import JobResult, JobStage, StackJob, run_jobs
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.undeclared_renames import list_missing_names
 from stacks.rollout.unrecorded import blocked_stacks, find_unrecorded
 from stacks.rollout.workspace import SitesCheck, Workspace, removed_stacks
 from stacks.stateful import is_stateful
 from topology.assess.server_changes import predict_write_pause
+from topology.model import Cloud
 
 if TYPE_CHECKING:
     from stacks.rollout.site_inventory import SiteInventory
@@ -53,6 +55,7 @@ InventoryReader = Callable[[Mapping[str, str], str], "Mapping[str, SiteInventory
 """A function that lists the OpenStack resources of one cloud at each site."""
 RequestCounter = Callable[[], Mapping[str, int]]
 """A function that returns the number of HTTP requests sent to each site so far."""
+_SERVER_TYPE = "openstack:compute/instance:Instance"
 
 
 def _no_request_counts() -> Mapping[str, int]:
@@ -182,3 +185,26 @@ def _plan_from_preview(result: JobResult, backends: DeployBackends, records: Map
     return replace(
         plan, unusable_urns=frozenset(r["urn"] for r in resources if (r.get("outputs") or {}).get(UNUSABLE_KEY))
     )
+
+
+def list_missing_names(
+    cloud: Cloud, losses: Iterable[PlannedLoss], read_resources: Callable[[str], Sequence[Mapping[str, Any]]]
+) -> tuple[str, ...]:
+    """Return the deployed departments and applications that the topology lacks and whose deletion is not approved.
+
+    An application is given by its name within its department, which is what `renamed_from` takes.
+    """
+    deleted: dict[str, set[str]] = {}
+    for loss in losses:
+        if loss.required_option and loss.change.op is Op.DELETE:
+            deleted.setdefault(loss.stack, set()).add(loss.change.urn)
+    missing: list[str] = []
+    for stack, urns in deleted.items():
+        department = parse_department(stack)
+        if department is not None and department in cloud.departments:
+            servers = (one for one in read_resources(stack) if one["urn"] in urns and one["type"] == _SERVER_TYPE)
+            keys = (server.get("inputs", {}).get("metadata", {}).get("application") for server in servers)
+            missing += (key for key in keys if key and key not in cloud.departments[department].applications)
+        elif department:
+            missing.append(department)
+    return tuple(dict.fromkeys(missing))

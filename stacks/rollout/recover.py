@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import subprocess
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
+from pathlib import Path
 from threading import Event, Lock
 from typing import TYPE_CHECKING, Any, cast
 
-from govcloud.errors import GateRefused, GovcloudError, StateMissing
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, Interrupted, StateMissing
 from govcloud.text import Text
 from stacks.engine.events import Op, RunOutcome
+from stacks.engine.provider import Properties
+from stacks.engine.request import RecoveredValues, ValueRecoverer
 from stacks.image_files import require_images
+from stacks.messages import deduplicate_errors
 from stacks.rollout.apply_stack import outputs_hash
 from stacks.rollout.backends import create_backends
 from stacks.rollout.deploy import BackendsFactory, raise_if_interrupted
@@ -23,13 +28,12 @@ from stacks.rollout.lost_ledger import ReadSubnets, check_addresses, read_subnet
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import MUTATING_OPS, StackPlan, StackStatus, dependency_hash, is_cloud_resource
 from stacks.rollout.preview import DeployBackends, job_stage
-from stacks.rollout.private_keys import PrivateKey, lacks_private_key, make_key_restorer
 from stacks.rollout.progress import ProgressBoard
 from stacks.rollout.records import BuildRecord, BuildResult
-from stacks.rollout.recover_report import RecoverReport
+from stacks.rollout.report import error_document
 from stacks.rollout.run import JobResult, StackJob, run_jobs
 from stacks.rollout.stack_index import known_stacks
-from stacks.rollout.states import StackSummary, summarize_stack
+from stacks.rollout.states import StackSummary, StatesReport, summarize_stack
 from stacks.rollout.stop import interruptible_prompt
 from stacks.rollout.terminal import Terminal
 from stacks.rollout.unrecorded import UnrecordedStacks, blocked_stacks, find_unrecorded
@@ -43,6 +47,61 @@ if TYPE_CHECKING:
 ServerIdRecorder = Callable[[Mapping[str, str]], None]
 """A callback that receives the ids of a stack's service servers, by name, before its rebuilt state is stored."""
 _SERVER = "openstack:compute/instance:Instance"
+KEYPAIR = "openstack:compute/keypair:Keypair"
+KEYGEN_TIMEOUT_S = 20
+
+
+@dataclass(frozen=True)
+class PrivateKey:
+    """An SSH private key. `text` is the file's content; `public` is the public key's type and data."""
+
+    public: str
+    text: str = field(repr=False)
+
+
+def read_private_key(path: Path) -> PrivateKey:
+    """Return the private key in a file. Raises InputInvalid if it is invalid or protected by a passphrase."""
+    text = path.read_text(encoding="ascii", errors="replace")
+    argv = ["ssh-keygen", "-y", "-P", "", "-f", str(path.absolute())]
+    result = subprocess.run(argv, capture_output=True, text=True, timeout=KEYGEN_TIMEOUT_S, check=False)
+    if result.returncode:
+        reason = " ".join(result.stderr.split())[:200]
+        what = Text(f"not a usable private key: {reason}", f"不是可用的私钥：{reason}")
+        fix = Text(
+            "provide a file that `ssh -i` accepts without a passphrase",
+            "请提供 `ssh -i` 可直接使用、不带口令的私钥文件",
+        )
+        raise InputInvalid(what, code="private-key-unusable", where=str(path), fix=fix)
+    return PrivateKey(_strip_key_comment(result.stdout), text)
+
+
+def _strip_key_comment(public: str) -> str:
+    """Return type and data of a public key, without its comment."""
+    return " ".join(public.split()[:2])
+
+
+def make_key_restorer(keys: Sequence[PrivateKey]) -> ValueRecoverer:
+    """Return a callback that restores each key pair's private key from `keys`, as Nova returns it only once.
+
+    If no key matches, the pair is re-created from the first key. Existing servers keep their authorized keys; only
+    servers created later use the new pair.
+    """
+
+    def restore_private_key(type_: str, outputs: Properties) -> RecoveredValues:
+        if type_ != KEYPAIR or not keys:
+            return RecoveredValues()
+        public = _strip_key_comment(str(outputs.get("publicKey") or ""))
+        for key in keys:
+            if key.public == public:
+                return RecoveredValues({"privateKey": key.text})
+        return RecoveredValues({"privateKey": keys[0].text}, {"publicKey": keys[0].public})
+
+    return restore_private_key
+
+
+def lacks_private_key(resources: Iterable[Mapping[str, Any]]) -> bool:
+    """Return whether a stack has a key pair whose private key is lost."""
+    return any(r["type"] == KEYPAIR and not (r.get("outputs") or {}).get("privateKey") for r in resources)
 
 
 @dataclass(frozen=True)
@@ -225,3 +284,49 @@ def _unmanaged_resources(
             continue
         unseen = {s.department or "" for s in workspace.shards if s.site == site and s.stack not in known}
         yield from undeclared_drift(workspace, site, inventory, managed_ids(site, known, backends), unseen)
+
+
+@dataclass(frozen=True)
+class RecoverReport:
+    """The result of `govcloud state recover`.
+
+    `rows` are the rebuilt stacks. `unmanaged` are resources that are labelled as this cloud's but belong to no stack;
+    they are left in place. `errors` are failures by site.
+    """
+
+    cloud: str
+    rows: tuple[StackSummary, ...]
+    unmanaged: tuple[DriftItem, ...] = ()
+    errors: tuple[tuple[str, GovcloudError], ...] = ()
+    interrupted: bool = False
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code: 130 if interrupted, otherwise the highest exit code of the errors.
+
+        Without errors it is 1 if part of a state could not be recovered, and 0 otherwise.
+        """
+        if self.interrupted:
+            return Interrupted.exit_code
+        return max((error.exit_code for _, error in self.errors), default=StatesReport(self.rows).exit_code)
+
+    @property
+    def messages(self) -> tuple[GovcloudError, ...]:
+        found = list(deduplicate_errors(self.errors))
+        if self.interrupted:
+            what = Text(
+                "interrupted; the rebuilt stacks are saved, run the command again to continue",
+                "已中断；已重建的部分已保存，重新执行即可继续",
+            )
+            found.append(Interrupted(what, code="interrupted", where=self.cloud))
+        return tuple(found)
+
+    def document(self) -> dict[str, Any]:
+        return {
+            **StatesReport(self.rows).document(),
+            "ok": self.exit_code == 0,
+            "exit_code": self.exit_code,
+            "cloud": self.cloud,
+            "in_no_stack": [{"site": item.site, "what": item.what, "detail": item.detail} for item in self.unmanaged],
+            "errors": [error_document(error) for error in self.messages],
+        }

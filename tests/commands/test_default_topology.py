@@ -14,7 +14,7 @@ import pytest
 import cli
 from commands import options as o
 from commands.help.texts import ROOT_HELP
-from commands.lab.options import OffOrOn, ShellCommand
+from commands.lab.group import OffOrOn, ShellCommand
 from commands.registration import command, create_app, run_cli
 from commands.topology_search import find_topologies
 from govcloud.console import Console

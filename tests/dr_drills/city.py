@@ -15,14 +15,12 @@ from health.probes.application import HealthReading, read_health
 from health.probes.application_agent import InstanceReading, InstanceState
 from health.probes.application_instances import list_observable_applications, read_instance, resolve_application_name
 from health.probes.etcd import EtcdReading, read_etcd, read_quota
-from health.probes.exporter import BackupAges, HostReading, RoundTrip, read_host
-from health.probes.failover import AgentReading
+from health.probes.exporter import AgentReading, BackupAges, HostReading, RoundTrip, WatchReading, read_host
 from health.probes.gslb import DnsReading, resolve_name
 from health.probes.patroni import PatroniReading, StreamingStandby, read_patroni
 from health.probes.postgresql import CommitSetting, PostgresReading, ReplicationSlot, read_postgres
 from health.probes.proxy import ProxyReading, read_proxy
 from health.probes.repository import RepositoryReading, read_repository
-from health.probes.watches import WatchReading
 from health.readings import Readings
 from health.stalls import WATCH_UNITS
 from inventories.components import Component

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from commands.deploy.routes import routes_tables
+from commands.deploy.tables import routes_tables
 from govcloud.errors import GovcloudError, SiteUnreachable
 from govcloud.text import Text
 from inventories import routes

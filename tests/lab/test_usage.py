@@ -21,7 +21,7 @@ from govcloud.home import get_state_directory
 from govcloud.locks import hold_cloud_lock
 from govcloud.polling import wait_until
 from health.probes.http_client import ProbeClient
-from operations.usage import hosts, sites
+from operations.usage import record, sites
 from operations.usage.record import RecordingResult, record_usage
 from operations.usage.store import locate_usage_file
 from tests.lab.serve.deployed_city import CITY, DeployedCity, deployed
@@ -260,9 +260,9 @@ def test_objects_are_measured_in_all_buckets_and_pages(city: DeployedCity, monke
     (need,), web = list_needs_of_service(city.cloud, "files"), ProbeClient(city.credentials, 60)
     address = city.fleet.get_host("files-base-1").address
     for path, mib in {"/data/a": 1, "/data/b%01": 2, "/data/%E4%B8%AD": 4, "/more": 0, "/more/d": 8}.items():
-        headers = hosts.sign_s3_request(need.storage_name, city.credentials.passwords[need.secret_name], "PUT", path)
+        headers = record.sign_s3_request(need.storage_name, city.credentials.passwords[need.secret_name], "PUT", path)
         assert web.request("PUT", f"https://{address}:8080{path}", bytes(mib << 20), headers).status in {200, 409}
-    monkeypatch.setattr(hosts, "PAGE_SIZE", 2)
+    monkeypatch.setattr(record, "PAGE_SIZE", 2)
 
     (account,) = take_reading(city).sources["files:food_desk_scans"].resources.values()
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from stacks.engine.openstack.diff import check_resource_inputs, diff_inputs
+from stacks.engine.openstack.provider import check_resource_inputs, diff_inputs
 from stacks.engine.openstack.types import KINDS
 from stacks.marks import MARK_LOCATIONS
 from stacks.names import owner_mark

@@ -12,7 +12,7 @@ from threading import Event, Thread
 from typing import Any
 
 from dr_drills.drills.history import has_run_ended
-from dr_drills.drills.runs import list_runs
+from dr_drills.drills.runs import is_lock_held, list_runs
 from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.etcd_store import DRILL_LOCK_KEY, DRILLS_PREFIX, LOCK_TTL_S, build_event_key
 from dr_drills.evidence.journal.event import EventKind
@@ -81,7 +81,7 @@ def _renew_mark(etcd: EtcdClient, run: str, ended: Event) -> None:
 def observe_drills(folder: Path, drills_folder: Path, etcd: EtcdClient | None) -> DrillActivity:
     """Return the cloud's unfinished runs. `folder` has this machine's lock files, and `drills_folder` its journals."""
     # Liveness is read before the journals, so that a run which ends in between is not taken for an interrupted one.
-    live = {mark.name for mark in folder.glob(f"{_MARKS_FOLDER}/*") if _is_locked(mark)}
+    live = {mark.name for mark in folder.glob(f"{_MARKS_FOLDER}/*") if is_lock_held(mark)}
     unfinished: dict[str, tuple[bool, object]] = {}
     is_complete, ended = False, set[str]()
     with suppress(NoAnswer):
@@ -104,14 +104,6 @@ def observe_drills(folder: Path, drills_folder: Path, etcd: EtcdClient | None) -
         progress,
         is_complete,
     )
-
-
-def _is_locked(mark: Path) -> bool:
-    try:
-        with mark.open("rb") as file:
-            return not try_lock(file.fileno(), shared=True)
-    except OSError:
-        return False
 
 
 def _list_live_runs(etcd: EtcdClient) -> set[str]:

@@ -12,8 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dr_drills.evidence.journal.etcd_client import EtcdClient
 from dr_drills.evidence.journal.event import Event
 from dr_drills.evidence.journal.heads import build_head, parse_head
-from dr_drills.evidence.journal.lock_holder import DrillLockHolder
-from dr_drills.evidence.journal.store import Held, Superseded
+from dr_drills.evidence.journal.lock_holder import DrillLockHolder, Held, Superseded
 from dr_drills.evidence.journal.verify import JournalHead, read_intact_prefix
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.parallel import NoAnswer

@@ -9,7 +9,7 @@ from enum import StrEnum
 
 from dr_drills.evidence.journal.etcd_store import EtcdJournalStore, LockLost, is_head_in_chain
 from dr_drills.evidence.journal.event import Event, EventKind
-from dr_drills.evidence.journal.store import Held, Superseded
+from dr_drills.evidence.journal.lock_holder import Held, Superseded
 from govcloud.errors import GovcloudError
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text

@@ -11,6 +11,9 @@ from pathlib import Path
 from uuid import uuid4
 
 from dr_drills.evidence.journal.clock import format_utc_now, read_boot_id
+from govcloud.errors import GateRefused
+from govcloud.text import Text
+from inventories.process_dirs import read_process_start_time
 
 
 @dataclass(frozen=True)
@@ -37,7 +40,7 @@ class DrillLockHolder:
     def for_this_process(cls, command: str) -> DrillLockHolder:
         pid = os.getpid()
         identity = (command, getpass.getuser(), socket.gethostname(), pid, format_utc_now(), read_boot_id())
-        return cls(*identity, _read_pid_namespace(), _read_start_ticks(pid), uuid4().hex)
+        return cls(*identity, _read_pid_namespace(), read_process_start_time(pid), uuid4().hex)
 
     @classmethod
     def parse(cls, text: str) -> DrillLockHolder | None:
@@ -55,7 +58,7 @@ class DrillLockHolder:
         """Return whether the process is known to be dead: it ran on this machine and no longer exists."""
         if (self.boot_id, self.pids) != (read_boot_id(), _read_pid_namespace()):
             return False
-        return _read_start_ticks(self.pid) != self.started
+        return read_process_start_time(self.pid) != self.started
 
 
 def _read_pid_namespace() -> str:
@@ -63,11 +66,31 @@ def _read_pid_namespace() -> str:
     return str(Path("/proc/self/ns/pid").readlink())
 
 
-def _read_start_ticks(pid: int) -> str:
-    try:
-        stat = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
-    except OSError:
-        return ""
-    state, *rest = stat.rpartition(")")[2].split()
-    # Treat a zombie as dead: it cannot write, but stays in /proc until its parent reaps it.
-    return "" if state in {"Z", "X"} else rest[18]
+class Held(GateRefused):
+    """Another govcloud process, named by `holder`, holds the lock that allows one drill at a time per cloud."""
+
+    code = "drill-lock-held"
+
+    def __init__(self, holder: object, where: str) -> None:
+        super().__init__(
+            Text(f"another controller holds this cloud's drill lock: {holder}", f"另一个控制端正在操作该云：{holder}"),
+            where=where,
+            fix=Text("wait for that govcloud process to finish, or for its lock to expire", "请等待其结束或租约到期"),
+        )
+        self.holder = holder
+
+
+class Superseded(GateRefused):
+    """Raised when another govcloud process has taken over the drill. This process must not even undo faults."""
+
+    code = "controller-superseded"
+
+    def __init__(self, holder: object, where: str) -> None:
+        super().__init__(
+            Text(f"another controller has taken over this drill: {holder}", f"另一个控制端已接管该演练：{holder}"),
+            where=where,
+            fix=Text(
+                "the other govcloud process continues the drill and undoes the faults; this process has stopped",
+                "由该控制端继续演练并撤除故障；本控制端已停止操作",
+            ),
+        )

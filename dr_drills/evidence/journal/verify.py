@@ -42,27 +42,6 @@ class JournalFinding:
         }
 
 
-RULE_DESCRIPTIONS: dict[str, Text] = {
-    "V01": Text("Every line of the journal is a valid event.", "日志的每一行都是有效的事件。"),
-    "V02": Text("No event was changed after it was written.", "事件写入后未被改动。"),
-    "V03": Text("Events are in the order in which they were written.", "事件按写入顺序排列。"),
-    "V04": Text("No event is missing or duplicated.", "事件没有缺失，也没有重复。"),
-    "V05": Text("Every event contains the digest of the previous event.", "每个事件都包含前一个事件的摘要。"),
-    "V06": Text(
-        "The journal contains all events up to its head (the saved hash of its last event).",
-        "日志包含链头（已保存的末条事件哈希）之前的全部事件。",
-    ),
-    "V07": Text(
-        "The saved hash of the last event (the head) belongs to this journal.",
-        "已保存的末条事件哈希（链头）属于本日志。",
-    ),
-    "V08": Text(
-        "The journal can be checked against an off-site copy of its last event's hash.", "有异地留存的链头可供核验。"
-    ),
-    "V09": Text("The last line of the journal is complete.", "日志的最后一行完整。"),
-}
-
-
 def verify_journal(raw: bytes, head: JournalHead | None) -> tuple[JournalFinding, ...]:
     """Return a journal's integrity problems in line order; empty if it is intact.
 

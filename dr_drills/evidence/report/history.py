@@ -16,11 +16,10 @@ from topology.assess.outage_phases import MeasuredDuration
 
 
 class StepDurationPrediction(NamedTuple):
-    """The median, shortest and longest duration of a step, in seconds, over `n` successful executions."""
+    """The median and the longest duration of a step, in seconds, over `n` successful executions."""
 
     seconds: float
     n: int
-    shortest_s: float
     longest_s: float
 
 
@@ -35,8 +34,7 @@ def predict_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str,
             if step.get("answer") == "yes" and step.get("measured_s") is not None:
                 durations.setdefault(str(step["rule"]), []).append(float(step["measured_s"]))
     return {
-        rule: StepDurationPrediction(median(all_), len(all_), min(all_), max(all_))
-        for rule, all_ in sorted(durations.items())
+        rule: StepDurationPrediction(median(all_), len(all_), max(all_)) for rule, all_ in sorted(durations.items())
     }
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -13,7 +13,6 @@ from dr_drills.evidence.journal.verify import JournalFinding
 from dr_drills.evidence.report.application_rules import evaluate_application_rules, evaluate_coverage_rule
 from dr_drills.evidence.report.bounds import bound_longest_outage
 from dr_drills.evidence.report.client_lanes import MAX_ATTEMPT_GAP_S, find_longest_attempt_gap, group_by_client
-from dr_drills.evidence.report.flow_rules import evaluate_flow_rules
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.evidence.report.rule_result import RuleResult
 from dr_drills.workloads.attempts import Attempt
@@ -27,6 +26,10 @@ ERRORS_ONLY_REVISION = 4
 """From this revision of the rules, R08 depends only on the errors of the run itself."""
 SECOND_PERSON = "second-person"
 FAST_FAILOVER_RULE, BY_PERSON = "release-lease", "by-person"
+REQUIREMENT = Text(
+    "Every data flow stayed within its lag limit, and has the same rows at both ends.",
+    "每个数据流的延迟均未超限，且两端的行一致。",
+)
 
 
 @dataclass(frozen=True)
@@ -405,3 +408,29 @@ VERDICT_RULES: tuple[VerdictRule, ...] = (
         _check_failover_decision,
     ),
 )
+
+
+def evaluate_flow_rules(record: RunRecord) -> Iterator[tuple[str, Text, RuleResult]]:
+    """Yield the rule's id, requirement and result, unless the run measured no flow."""
+    if results := {flow["name"]: _check_flow(flow) for flow in record.measured.get("flows") or ()}:
+        message = Text(
+            "; ".join(f"{name}: {result.message.en}" for name, result in results.items()),
+            "；".join(f"{name}：{result.message.zh}" for name, result in results.items()),
+        )
+        yield "R18", REQUIREMENT, RuleResult(combine_verdicts(result.verdict for result in results.values()), message)
+
+
+def _check_flow(flow: Mapping[str, Any]) -> RuleResult:
+    rows, lag, limit = flow.get("rows"), flow["peak_lag_s"], flow["max_lag_s"]
+    if differing := flow.get("differing_rows"):
+        return RuleResult(Verdict.FAIL, Text(f"{differing} rows differ", f"{differing} 行不一致"))
+    if not rows:
+        why = f" ({flow['problem']})" if "problem" in flow else ""
+        return RuleResult(Verdict.UNKNOWN, Text(f"no rows were compared{why}", f"未比对任何行{why}"))
+    if lag is None:
+        return RuleResult(Verdict.UNKNOWN, Text("the lag was not measured", "未测得延迟"))
+    message = Text(
+        f"0 of {rows} rows lost, lag at most {lag:g} s, limit {limit} s",
+        f"{rows} 行中丢失 0 行，延迟不超过 {lag:g} 秒，上限 {limit} 秒",
+    )
+    return RuleResult(Verdict.PASS if lag <= limit else Verdict.FAIL, message)

@@ -16,11 +16,6 @@ from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from health.verdicts import Verdict
 
-REASONS: dict[str, Text] = {
-    "V13": Text("Approvals were signed with the keys that they name.", "批准由其所列密钥签名。"),
-    "V14": Text("Every approver was listed by the supervising party.", "批准人由监督方列入名单。"),
-}
-
 
 def verify_approval_signatures(events: Iterable[Event], supervisor: str = "") -> Iterator[JournalFinding]:
     """Verify each approval, and the approvers list recorded with it, using ssh-keygen.

@@ -36,7 +36,6 @@ from stacks.engine.openstack.responses import (
     make_api_error,
     parse_retry_after,
 )
-from stacks.engine.openstack.wait_times import WaitTimes
 from stacks.engine.provider import ResponseLost
 
 _READ_SECONDS = 120.0
@@ -53,6 +52,13 @@ _NOT_SENT = (exceptions.NewConnectionError, exceptions.ConnectTimeoutError, exce
 
 RequestCallback = Callable[[str], None]
 """Callback that is called with the site's name for each HTTP request, so that requests can be counted."""
+FIRST_POLL_FRACTION = 0.7
+"""The delay before the first poll, as a fraction of the time that the previous operation of this kind took.
+
+It is below 1, so that a faster operation loses little time.
+"""
+MAX_FIRST_POLL_S = 6.0
+"""The longest delay in seconds before the first poll, so that one slow operation does not delay later ones."""
 
 
 class SiteLimiter:
@@ -277,3 +283,19 @@ def _get_pool(login: LoginSettings, proxy: str) -> urllib3.PoolManager:
             settings = tls_settings(login.verify) | {"cert_file": cert, "key_file": private_key}
             _POOLS[key] = create_pool_manager(proxy, _READ_SECONDS, maxsize=_CONNECTIONS, **settings)
         return _POOLS[key]
+
+
+class WaitTimes:
+    """How many seconds each kind of operation last took to finish at each site. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._lock, self._last = threading.Lock(), dict[tuple[str, str], float]()
+
+    def first_poll_delay(self, site: str, kind: str) -> float:
+        """Return the seconds to sleep before the first poll, or 0 if this kind of wait has no history."""
+        with self._lock:
+            return min(MAX_FIRST_POLL_S, FIRST_POLL_FRACTION * self._last.get((site, kind), 0.0))
+
+    def record(self, site: str, kind: str, seconds: float) -> None:
+        with self._lock:
+            self._last[site, kind] = seconds

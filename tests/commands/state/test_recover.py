@@ -14,8 +14,7 @@ from inventories.vault import Vault
 from playbooks.controller.configured import CONFIGURED_HOSTS_FILE, ConfiguredHosts, HostConfigRecord, HostConfigStatus
 from stacks.engine.secrets import SecretsCipher
 from stacks.rollout.options import RunOptions
-from stacks.rollout.recover import RecoverInputs
-from stacks.rollout.recover_report import RecoverReport
+from stacks.rollout.recover import RecoverInputs, RecoverReport
 from stacks.rollout.states import StackSummary
 from stacks.rollout.workspace import Workspace
 from tests.stacks.city import FakeTerminal, write_city

@@ -7,8 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dr_drills.workloads.attempts import AttemptOutcome, ClientKind
-from dr_drills.workloads.clients import build_test_clients
-from dr_drills.workloads.databases import DatabaseClient
+from dr_drills.workloads.clients import DatabaseClient, build_test_clients
 from dr_drills.workloads.markers import get_marker_table_name
 from inventories.fleet import Fleet
 from tests.dr_drills.city import everyone

@@ -10,8 +10,7 @@ from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.probes.application import HealthReading, read_health
 from health.probes.etcd import read_etcd, read_quota
-from health.probes.exporter import BackupAges, BackupBudget, HostReading, read_host
-from health.probes.failover import AgentReading
+from health.probes.exporter import AgentReading, BackupAges, BackupBudget, HostReading, read_host
 from health.probes.gslb import DnsReading, resolve_name
 from health.probes.patroni import StreamingStandby, read_patroni
 from health.probes.postgresql import CommitSetting, ReplicationSlot, probe_pooler, read_postgres

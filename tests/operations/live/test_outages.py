@@ -9,10 +9,9 @@ import pytest
 
 from health.probes.application_agent import InstanceReading, InstanceState
 from health.probes.application_instances import read_instance
-from health.probes.exporter import read_host
+from health.probes.exporter import WriteStall, read_host
 from health.probes.patroni import read_patroni
 from health.probes.proxy import ProxyReading, read_proxy
-from health.probes.watches import WriteStall
 from health.status.report import evaluate_health
 from operations.live.outages import DATABASE, Availability, OutageTracker, list_availability
 from tests.dr_drills import city

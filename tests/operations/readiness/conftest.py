@@ -16,11 +16,10 @@ from dr_drills.drills.scheduled_runs import ScheduledRun, save_scheduled_run
 from govcloud.files import write_atomically
 from govcloud.home import get_state_directory
 from health.kinds.monitoring import read_alerts, read_heartbeat
-from health.probes.exporter import read_host
+from health.probes.exporter import DivergedSpace, read_host
 from health.probes.mysql import read_member
 from health.probes.objects import ObjectServerReading, read_object_server
 from health.probes.proxy import read_proxy
-from health.probes.watches import DivergedSpace
 from inventories.derive import derive_inventory
 from inventories.fleet import Fleet
 from inventories.hosts import build_host_registry

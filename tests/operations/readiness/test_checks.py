@@ -18,11 +18,10 @@ from govcloud.errors import GateRefused
 from govcloud.files import write_atomically
 from govcloud.text import Text
 from health.kinds.monitoring import read_heartbeat
-from health.probes.exporter import BackupAges, SystemStatus, parse_samples, read_host
+from health.probes.exporter import BackupAges, DivergedSpace, SystemStatus, WatchReading, parse_samples, read_host
 from health.probes.mysql import read_member
 from health.probes.objects import read_object_server
 from health.probes.patroni import read_patroni
-from health.probes.watches import DivergedSpace, WatchReading
 from inventories.fleet import Fleet
 from operations.readiness.checks import CHECKS, judge_readiness
 from operations.readiness.publish import PASSED_METRIC, render_readiness_metrics

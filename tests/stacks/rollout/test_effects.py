@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stacks.engine.events import Op, ResourceChange
-from stacks.engine.openstack.types import server_update
+from stacks.engine.openstack.types.instance import _STEPS
 from stacks.inputs import DepartmentInputs
 from stacks.rollout import ports
 from stacks.rollout.effects import (
@@ -96,7 +96,7 @@ def test_affected_servers_are_grouped_by_service_across_sites() -> None:
 def test_every_in_place_server_update_is_classified() -> None:
     """Each update step is harmless, has a rule, or is never used by the program."""
     known = {row.property for row in EFFECT_RULES if row.type == INSTANCE}
-    steps = {name for names in server_update._STEPS for name in names}
+    steps = {name for names in _STEPS for name in names}
 
     assert steps - known - HARMLESS == {"flavorName", "imageId", "imageName"}
     assert {row.effect for row in EFFECT_RULES} | {effect for _, effect, _ in ports.EFFECTS.values()} == set(

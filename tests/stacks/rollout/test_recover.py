@@ -31,9 +31,7 @@ from stacks.rollout.options import RunOptions
 from stacks.rollout.owners import ALWAYS_MARKED, read_mark
 from stacks.rollout.plan import PlanReport
 from stacks.rollout.preview import DeployBackends
-from stacks.rollout.private_keys import KEYPAIR, read_private_key
-from stacks.rollout.recover import RecoverInputs, recover
-from stacks.rollout.recover_report import RecoverReport
+from stacks.rollout.recover import KEYPAIR, RecoverInputs, RecoverReport, read_private_key, recover
 from stacks.rollout.workspace import Workspace
 from stacks.shards import Shard
 from tests.stacks import small

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from stacks.store.bucket_versions import presign_url
+from stacks.store.objects import presign_url
 from stacks.store.s3_settings import BucketSettings, S3Credentials
 
 

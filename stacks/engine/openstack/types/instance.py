@@ -1,14 +1,16 @@
-"""The Nova server (instance) resource type: its properties and API calls."""
+"""The Nova server (instance) resource type: its properties, its API calls, and changing it in place."""
 
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Callable, Mapping
 from typing import Any
+from urllib.parse import quote
 
 from govcloud.text import Text
 from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.canonical import is_subset_of, normalize_case, normalize_set, normalize_value
-from stacks.engine.openstack.readback import find_differences, not_applied_error
+from stacks.engine.openstack.readback import Differences, find_differences, not_applied_error
 from stacks.engine.openstack.specs import (
     ApiObject,
     Inputs,
@@ -19,26 +21,39 @@ from stacks.engine.openstack.specs import (
     TypeHooks,
     make_managed_keys_reader,
 )
+from stacks.engine.openstack.types.failure_reasons import explain_scheduling_failure, read_action_failure
 from stacks.engine.openstack.types.nics import access_addresses, read_nics
-from stacks.engine.openstack.types.placement import explain_scheduling_failure
-from stacks.engine.openstack.types.properties import NAME, REGION
-from stacks.engine.openstack.types.server_request import create_server
+from stacks.engine.openstack.types.properties import NAME, REGION, read_managed_tags
+from stacks.engine.openstack.types.server_request import create_server, resolve_flavor_id, resolve_image_id
 from stacks.engine.openstack.types.server_state import (
     SERVER_MICROVERSION,
     STABLE_STATUSES,
     force_delete,
     get_fault_message,
     get_server,
+    send_server_action,
     set_power,
     wait_for_status,
     wait_until_deleted,
     wait_until_stable,
 )
-from stacks.engine.openstack.types.server_update import update_server
 from stacks.engine.provider import ApiRejected
 
 _BOOTS_FROM_VOLUME = "Attempt to boot from volume - no image supplied"
 _TIMEOUT_MINUTES = {"create": 30, "update": 30, "delete": 30}
+_RUNNING = ("ACTIVE", "SHUTOFF")
+_FIXES = {
+    "resize": Text(
+        "a resize needs another hypervisor with free capacity and no server of the same anti-affinity group, or Nova's"
+        " `allow_resize_to_same_host`; a root disk cannot shrink. See `openstack server event list`",
+        "调整规格需要另一台有余量、且没有同一反亲和组服务器的计算节点，或启用 Nova 的 `allow_resize_to_same_host`；"
+        "系统盘不能缩小。参见 `openstack server event list`",
+    ),
+    "rebuild": Text(
+        "check that the image suits the server's hypervisor and flavor. See `openstack server event list`",
+        "请确认镜像适用于该服务器的计算节点和规格。参见 `openstack server event list`",
+    ),
+}
 
 
 def _wait_until_built(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> ApiObject:
@@ -91,11 +106,6 @@ def _wait_until_stable(api: OpenStackApi, raw: ApiObject, inputs: Inputs) -> Api
 def _group_names(raw: ApiObject, _inputs: Inputs) -> list[str]:
     """Return the distinct security group names. Nova repeats them for each port."""
     return sorted({group["name"] for group in raw.get("security_groups") or []})
-
-
-def _read_managed_tags(raw: ApiObject, inputs: Inputs) -> Any:
-    wanted = inputs.get("tags")
-    return None if wanted is None else [tag for tag in wanted if tag in (raw.get("tags") or [])]
 
 
 def _read_user_data_hash(_raw: ApiObject, inputs: Inputs) -> str:
@@ -181,7 +191,7 @@ INSTANCE = ResourceTypeSpec(
         PropertySpec("stopBeforeDestroy", bool, api="", echo=True),
         PropertySpec("forceDelete", bool, api="", echo=True),
         PropertySpec("powerState", default="active", normalize=normalize_case, read=_read_power_state),
-        PropertySpec("tags", list, normalize=normalize_set, read=_read_managed_tags),
+        PropertySpec("tags", list, normalize=normalize_set, read=read_managed_tags),
     ),
     creation_time=lambda raw, _: str(raw["created"]),
     timeout_minutes=_TIMEOUT_MINUTES,
@@ -200,3 +210,106 @@ INSTANCE = ResourceTypeSpec(
     ),
 )
 KINDS = (INSTANCE,)
+
+
+def update_server(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
+    """Apply each changed property to an existing Nova server, in a fixed order, and return the updated server."""
+    for names, step in _STEPS.items():
+        if change.changed & set(names):
+            step(api, change)
+    return _require_server(api, change.id)
+
+
+def _require_server(api: OpenStackApi, id_: str) -> ApiObject:
+    server = get_server(api, id_)
+    if server is None:
+        raise ApiRejected(404, f"site {api.site}: server {id_} is gone")
+    return server
+
+
+def _rename(api: OpenStackApi, change: ObjectUpdate) -> None:
+    body = {"server": {"name": change.new["name"]}}
+    api.send("PUT", "compute", f"/servers/{change.id}", body, version=SERVER_MICROVERSION)
+
+
+def _update_power_state(api: OpenStackApi, change: ObjectUpdate) -> None:
+    set_power(api, _require_server(api, change.id), change.new["powerState"])
+
+
+def _update_metadata(api: OpenStackApi, change: ObjectUpdate) -> None:
+    """Update the metadata: delete keys removed from the program, and keep keys set by others."""
+    wanted, path = change.new.get("metadata") or {}, f"/servers/{change.id}/metadata"
+    for key in (change.old.get("metadata") or {}).keys() - wanted.keys():
+        api.delete("compute", f"{path}/{quote(key, safe='')}")
+    if wanted:
+        api.send("POST", "compute", path, {"metadata": wanted})
+
+
+def _update_security_groups(api: OpenStackApi, change: ObjectUpdate) -> None:
+    there = {group["name"] for group in _require_server(api, change.id).get("security_groups") or []}
+    wanted = set(change.new.get("securityGroups") or [])
+    for name in sorted(wanted - there):
+        send_server_action(api, change.id, {"addSecurityGroup": {"name": name}})
+    for name in sorted(there - wanted):
+        send_server_action(api, change.id, {"removeSecurityGroup": {"name": name}})
+
+
+def _update_password(api: OpenStackApi, change: ObjectUpdate) -> None:
+    if change.new.get("adminPass"):
+        send_server_action(api, change.id, {"changePassword": {"adminPass": change.new["adminPass"]}})
+
+
+def _resize(api: OpenStackApi, change: ObjectUpdate) -> None:
+    """Resize a server to its new flavor and confirm the resize, including one that an interrupted run left pending."""
+    # An interrupted run may have left a resize in progress.
+    server = wait_for_status(api, change.id, ("VERIFY_RESIZE", *_RUNNING), "resize")
+    wanted = resolve_flavor_id(api, change.new)
+    if server["flavor"]["id"] != wanted:
+        send_server_action(api, change.id, {"resize": {"flavorRef": wanted}})
+        server = wait_for_status(api, change.id, ("VERIFY_RESIZE", *_RUNNING), "resize")
+    if server["status"] == "VERIFY_RESIZE":
+        send_server_action(api, change.id, {"confirmResize": None})
+        server = wait_for_status(api, change.id, _RUNNING, "resize")
+    if server["flavor"]["id"] != wanted:
+        raise _reverted_error(api, server, "resize", {"flavor": (wanted, server["flavor"]["id"])})
+
+
+def _reverted_error(api: OpenStackApi, server: ApiObject, action: str, differences: Differences) -> ApiRejected:
+    """Return the error for a resize or rebuild that Nova accepted but did not complete.
+
+    A server that is still running has no fault message, so the reason is then read from its action log.
+    """
+    reason = (server.get("fault") or {}).get("message") or read_action_failure(api, server["id"], action)
+    return not_applied_error(api.site, server["name"], differences, reason, _FIXES[action])
+
+
+def _rebuild(api: OpenStackApi, change: ObjectUpdate) -> None:
+    wanted = resolve_image_id(api, change.new)
+    server = wait_for_status(api, change.id, _RUNNING, "rebuild")
+    if (server.get("image") or {}).get("id") != wanted:
+        send_server_action(api, change.id, {"rebuild": {"imageRef": wanted}})
+        server = wait_for_status(api, change.id, _RUNNING, "rebuild")
+    if (actual := (server.get("image") or {}).get("id")) and actual != wanted:
+        raise _reverted_error(api, server, "rebuild", {"image": (wanted, actual)})
+
+
+def _update_tags(api: OpenStackApi, change: ObjectUpdate) -> None:
+    api.send(
+        "PUT",
+        "compute",
+        f"/servers/{change.id}/tags",
+        {"tags": change.new.get("tags") or []},
+        version=SERVER_MICROVERSION,
+    )
+
+
+_STEPS: Mapping[tuple[str, ...], Callable[[OpenStackApi, ObjectUpdate], None]] = {
+    ("name",): _rename,
+    ("metadata",): _update_metadata,
+    ("securityGroups",): _update_security_groups,
+    ("adminPass",): _update_password,
+    ("flavorId", "flavorName"): _resize,
+    ("imageId", "imageName"): _rebuild,
+    ("tags",): _update_tags,
+    ("powerState",): _update_power_state,
+}

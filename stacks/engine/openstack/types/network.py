@@ -33,11 +33,14 @@ from stacks.engine.openstack.types.properties import (
     NAME,
     NAMED_PROPERTIES,
     REGION,
+    TAGS,
     TENANT,
     TIMEOUT_MINUTES,
+    make_tagged_update_hook,
+    make_tagging_hook,
+    read_all_tags,
 )
 from stacks.engine.openstack.types.quota import make_quota_spec
-from stacks.engine.openstack.types.tags import TAGS, make_tagged_update_hook, make_tagging_hook, read_all_tags
 
 _SEGMENT = {
     "networkType": "provider:network_type",

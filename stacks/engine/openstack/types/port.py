@@ -26,8 +26,10 @@ from stacks.engine.openstack.types.properties import (
     NAMED_PROPERTIES,
     REGION,
     TIMEOUT_MINUTES,
+    make_tagged_update_hook,
+    make_tagging_hook,
+    read_all_tags,
 )
-from stacks.engine.openstack.types.tags import make_tagged_update_hook, make_tagging_hook, read_all_tags
 from stacks.engine.provider import ApiRejected
 
 _PAIR = {"ipAddress": "ip_address", "macAddress": "mac_address"}

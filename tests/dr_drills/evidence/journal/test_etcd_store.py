@@ -25,8 +25,8 @@ from dr_drills.evidence.journal.etcd_store import (
 from dr_drills.evidence.journal.event import EventKind
 from dr_drills.evidence.journal.file import HEAD, Journal, read_events
 from dr_drills.evidence.journal.local import JOURNAL
+from dr_drills.evidence.journal.lock_holder import Superseded
 from dr_drills.evidence.journal.replication import ReplicationTargets, fetch_runs
-from dr_drills.evidence.journal.store import Superseded
 from dr_drills.evidence.journal.verify import verify_journal
 from govcloud.errors import GateRefused, GovcloudError
 from playbooks.host.etcd_api import build_put_op, encode_base64

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from dr_drills.evidence.journal.event import Event, EventKind, build_next_event, encode_events
 from dr_drills.evidence.journal.heads import build_head
-from dr_drills.evidence.journal.verify import RULE_DESCRIPTIONS, JournalHead, read_intact_prefix, verify_journal
+from dr_drills.evidence.journal.verify import JournalHead, read_intact_prefix, verify_journal
 
 RUN = "20261122-site-network-loss"
 
@@ -126,7 +126,6 @@ def test_each_kind_of_damage_names_its_rule_and_line(raw: bytes, rule: str, line
     first = verify_journal(raw, HEAD)[0]
 
     assert (first.rule, first.line) == (rule, line)
-    assert rule in RULE_DESCRIPTIONS
     assert f"line {line} " in first.message.en
     assert f"第 {line} 行" in first.message.zh
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -14,20 +15,24 @@ from dr_drills.evidence.journal.file import HEAD, Journal, read_events
 from dr_drills.evidence.journal.heads import build_head, write_json_atomically
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
+from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.files import (
     REPORT_HTML,
     REPORT_JSON,
-    VERIFY_RULES,
     derive_report,
+    list_unsupported_facts,
     verify_run,
     write_report,
 )
+from dr_drills.evidence.report.page import render_report_html
 from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION
 from dr_drills.workloads.attempt_log import ATTEMPTS_FILE
 from govcloud.errors import InputInvalid
 from tests.dr_drills.evidence.journal.destination import FolderDestination
 from tests.dr_drills.evidence.report.folders import good_run, write_run
-from tests.dr_drills.evidence.report.runs import FACTS, measured, site_lost
+from tests.dr_drills.evidence.report.runs import FACTS, attempts, measured, site_lost
+
+DOCUMENT = build_drill_report(site_lost(time_zone="Asia/Kathmandu"), (), attempts())
 
 
 def replaced(name: str, old: str, new: str) -> Callable[[Path], None]:
@@ -77,7 +82,6 @@ def test_audit_of_a_changed_file_names_it(change: Callable[[Path], None], rule: 
 
     assert [finding.rule for finding in found][:1] == [rule]
     assert {str(finding.verdict) for finding in found} == {"fail"}
-    assert rule.startswith("V0") or rule in VERIFY_RULES
 
 
 @pytest.mark.slow
@@ -185,3 +189,30 @@ def test_document_of_a_run_without_attempts_is_no_pass(tmp_path: Path) -> None:
     (folder / ATTEMPTS_FILE).unlink()
 
     assert derive_report(folder)["verdict"] == "fail"
+
+
+def test_page_with_other_markup_styles_and_wording_has_no_unsupported_fact():
+    """Its lines are also in the opposite order."""
+    page = re.sub(
+        r"<style>.*</style>", "<style>p { margin: 77px }</style>", render_report_html(DOCUMENT), flags=re.DOTALL
+    )
+    head, _, body = re.sub(r"<svg.*?</svg>", "", page, flags=re.DOTALL).partition("<main>")
+    body = "\n".join(reversed(body.replace("td>", "div>").replace("Outage", "Downtime").splitlines()))
+
+    assert list_unsupported_facts(head + body, DOCUMENT) == []
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "named"),
+    [
+        ('"big">24.10', '"big">14.25', "14.25"),
+        ('"big">24.10', '"big">23.30', "23.30"),
+        (">PASS<", ">FAIL<", "FAIL"),
+        ("<b>chen.jing", "<b>wu.min", "wu.min"),
+        ("2026-11-22 07:45:00", "2026-10-22 07:45:00", "2026-10-22 07:45:00"),
+    ],
+    ids=["new figure", "another client's figure", "verdict", "approver", "date"],
+)
+def test_edited_fact_on_a_page_is_named(old, new, named):
+    """The page is in the time zone that its run recorded."""
+    assert list_unsupported_facts(render_report_html(DOCUMENT).replace(old, new, 1), DOCUMENT) == [named]

@@ -20,8 +20,8 @@ def test_prediction_is_the_median_with_the_sample_size() -> None:
     ]
 
     assert predict_step_durations(past) == {
-        "fence": StepDurationPrediction(0.3, 1, 0.3, 0.3),
-        "switch": StepDurationPrediction(2.6, 3, 2.4, 9.0),
+        "fence": StepDurationPrediction(0.3, 1, 0.3),
+        "switch": StepDurationPrediction(2.6, 3, 9.0),
     }
 
 

@@ -6,13 +6,21 @@ import logging
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import count
 from pathlib import Path
 
 import pytest
 import urllib3
 
 from stacks.engine.openstack import client as client_module
-from stacks.engine.openstack.client import OpenStackClient, SiteLimiter
+from stacks.engine.openstack.api import OpenStackApi
+from stacks.engine.openstack.client import (
+    FIRST_POLL_FRACTION,
+    MAX_FIRST_POLL_S,
+    OpenStackClient,
+    SiteLimiter,
+    WaitTimes,
+)
 from stacks.engine.openstack.identity import KeystoneTokenCache, describe_unreachable
 from stacks.engine.openstack.responses import ApiRequest, RequestNotSent
 from stacks.engine.provider import ApiRejected, ResponseLost
@@ -22,6 +30,7 @@ from tests.stacks.engine.openstack.fake_site import TOKEN, FakeSite, answer, res
 NETS = "/network/v2.0/networks"
 GET = ApiRequest("GET", "network", "/networks")
 POST = ApiRequest("POST", "network", "/networks", body={"network": {"name": "n"}})
+KIND = "server creation"
 
 
 def client_of(site: FakeSite, gates: SiteLimiter | None = None, **inputs: str) -> OpenStackClient:
@@ -347,3 +356,47 @@ def test_certificate_and_proxy_failures_are_explained(tmp_path: Path, monkeypatc
     assert codes == ["api-certificate-untrusted", "api-proxy-failed"]
     assert "timeout" not in f"{caught.value} {through.value}"
     assert "http://127.0.0.1:9" in str(through.value.meaning)
+
+
+def api_of(site: FakeSite, gates: SiteLimiter, seconds: float = 10.0) -> OpenStackApi:
+    given = site.inputs()
+    return OpenStackApi(OpenStackClient(given, KeystoneTokenCache(given), gates, lambda _site: None), seconds)
+
+
+def test_first_pause_is_a_fraction_of_the_last_duration() -> None:
+    """Another site, another kind or a first wait starts polling at once."""
+    paces = WaitTimes()
+    paces.record("east", KIND, 8.0)
+    paces.record("east", KIND, 4.0)
+    assert paces.first_poll_delay("east", KIND) == pytest.approx(4.0 * FIRST_POLL_FRACTION)
+    assert (paces.first_poll_delay("west", KIND), paces.first_poll_delay("east", "resize")) == (0.0, 0.0)
+
+
+def test_first_pause_is_capped() -> None:
+    """One server that took minutes does not delay the following ones as long."""
+    paces = WaitTimes()
+    paces.record("east", KIND, 600.0)
+    assert paces.first_poll_delay("east", KIND) == MAX_FIRST_POLL_S
+
+
+def test_poll_of_known_kind_delays_its_first_request(site: FakeSite) -> None:
+    """Clients of a site share their timings, and a poll without a kind starts at once."""
+    gates = SiteLimiter({})
+    looks = count(1)
+    api_of(site, gates).poll(lambda: True if next(looks) == 4 else None, "the first", wait_kind=KIND)
+
+    began = time.monotonic()
+    assert api_of(site, gates).poll(lambda: time.monotonic() - began, "the second", wait_kind=KIND) >= 0.9
+    began = time.monotonic()
+    assert api_of(site, gates).poll(lambda: time.monotonic() - began, "the third") < 0.3
+
+
+def test_poll_of_known_kind_respects_its_deadline(site: FakeSite) -> None:
+    """The last request is made at the deadline, however long the previous wait took."""
+    gates = SiteLimiter({})
+    api = api_of(site, gates, seconds=0.4)
+    gates.wait_times.record(api.site, KIND, 600.0)
+    began = time.monotonic()
+    with pytest.raises(ResponseLost, match=r"timed out .* the server"):
+        api.poll(lambda: None, "the server", wait_kind=KIND)
+    assert time.monotonic() - began < 2.0

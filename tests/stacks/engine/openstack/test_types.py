@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from pulumi_openstack import blockstorage, compute, identity, images, networking
 
-from stacks.engine.openstack.diff import diff_inputs
+from stacks.engine.openstack.provider import diff_inputs
 from stacks.engine.openstack.specs import ObjectUpdate, PropertySpec, ResourceTypeSpec, to_snake_case
 from stacks.engine.openstack.types import KINDS
 from tests.stacks.engine.openstack.reference import COMPUTED, FORCES_NEW, IN_PLACE

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from dr_drills.evidence.report.flow_rules import evaluate_flow_rules
+from dr_drills.evidence.report.rules import evaluate_flow_rules
 
 
 @pytest.mark.parametrize(

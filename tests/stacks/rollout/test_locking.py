@@ -13,7 +13,7 @@ import pytest
 
 from govcloud.errors import GateRefused
 from stacks.engine import secrets
-from stacks.rollout.build_lock import lock_for_build
+from stacks.rollout.locking import lock_for_build
 from stacks.rollout.options import RunOptions
 from tests.stacks.city import FakeCloud, FakeTerminal, backends, write_city
 from tests.stacks.commands import deploy, open_workspace

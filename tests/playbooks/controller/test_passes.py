@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from playbooks.controller.passes import schedule_plays
 from playbooks.controller.plays import Play
-from playbooks.controller.schedule import schedule_plays
 
 
 def build_play(name, stage="", track=""):

@@ -5,7 +5,7 @@ from datetime import datetime
 import pytest
 
 from govcloud.errors import GateRefused
-from operations.data_flows.waves import measure_open_window
+from operations.data_flows.actions import measure_open_window
 from tests.topology.flow_town import build_flow_topology
 from topology.model import Cloud
 

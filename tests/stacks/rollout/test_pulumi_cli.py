@@ -8,7 +8,7 @@ import pytest
 from pulumi.automation.events import EngineEvent
 
 from stacks.engine.events import Op, ProgressEvent, ResourceChange, ResourceFailure
-from stacks.rollout.cli_events import CliEventCollector
+from stacks.rollout.pulumi_cli import CliEventCollector
 
 URN = "urn:pulumi:c.e.a::govcloud::openstack:networking/network:Network::n"
 TYPE = "openstack:networking/network:Network"
