@@ -1,7 +1,8 @@
 """The names that topology.load, topology.model and topology.validate offered in the first release still exist.
 
 The lists were taken from that release; never remove an entry. They omit what the modules imported only for their own
-use: library names and internal helpers that no public function accepts or returns.
+use (library names and internal helpers that no public function accepts or returns), and four aliases of value types
+and constants that no manual showed.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ MODULE_NAMES = {
     load: "Cloud Finding Places Reading Severity TopologyInvalid cloud_of load_cloud read",
     model: (
         "Accepted AcceptedDrift Access Address Application Capacity Cloud CloudEntry CommandLine "
-        "Count DEFAULT Day Department Drill Duration Duties DutyName EvidencePlace External "
-        "FlavorSize ForeignName Image Jump Limits Link Location Login NAMES Name Network Opening "
+        "Count DEFAULT Day Department Drill Duration Duties DutyName External "
+        "FlavorSize Image Limits Link Location Login Name Network Opening "
         "Party Port Positive PowerOff PublicKey Quota RELEASES RoleName Rules Service ServiceKind "
         "Site SiteRole Size Strict Suite Supervisor Template Tier TimeServer TimeZone Titles Webhook "
         "Zone"

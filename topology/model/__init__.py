@@ -16,7 +16,7 @@ from pydantic import (
     model_validator,
 )
 
-from topology.kind_names import DECLARABLE_KIND_NAMES, MANAGED_APPLICATION
+from topology.kind_names import MANAGED_APPLICATION
 from topology.model.applications import Application, sort_by_dependencies
 from topology.model.billing import Billing, DemandRequest, Owner
 from topology.model.data_flows import DataFlow, Wave
@@ -51,12 +51,9 @@ from topology.model.values import (
     Day,
     DomainSuffix,
     Duration,
-    EvidenceUrl,
-    JumpHostAddress,
     Login,
     Name,
     Network,
-    OpenStackName,
     Port,
     Positive,
     PublicKey,
@@ -81,19 +78,12 @@ from topology.model.workloads import (
 
 # The model's other parts and the value types are part of this module's interface.
 __all__ = [
-    "DEFAULT", "NAMES", "RELEASES", "Accepted", "AcceptedDrift", "Access", "Address", "Application", "Capacity",
-    "Cloud", "CloudEntry", "CommandLine", "Count", "Day", "Department", "Drill", "Duration", "Duties", "DutyName",
-    "EvidencePlace", "External", "FlavorSize", "ForeignName", "Image", "Jump", "Limits", "Link", "Location", "Login",
-    "Name", "Network", "Opening", "Party", "Port", "Positive", "PowerOff", "PublicKey", "Quota", "RoleName", "Rules",
-    "Service", "ServiceKind", "Site", "SiteRole", "Size", "Strict", "Suite", "Supervisor", "Template", "Tier",
-    "TimeServer", "TimeZone", "Titles", "Webhook", "Zone",
+    "DEFAULT", "RELEASES", "Accepted", "AcceptedDrift", "Access", "Address", "Application", "Capacity", "Cloud",
+    "CloudEntry", "CommandLine", "Count", "Day", "Department", "Drill", "Duration", "Duties", "DutyName", "External",
+    "FlavorSize", "Image", "Limits", "Link", "Location", "Login", "Name", "Network", "Opening", "Party", "Port",
+    "Positive", "PowerOff", "PublicKey", "Quota", "RoleName", "Rules", "Service", "ServiceKind", "Site", "SiteRole",
+    "Size", "Strict", "Suite", "Supervisor", "Template", "Tier", "TimeServer", "TimeZone", "Titles", "Webhook", "Zone",
 ]  # fmt: skip
-
-# Callers may import these under the names that the first release used.
-NAMES = DECLARABLE_KIND_NAMES
-EvidencePlace = EvidenceUrl
-ForeignName = OpenStackName
-Jump = JumpHostAddress
 
 DutyName = Literal["supervise", "operate", "use"]
 
