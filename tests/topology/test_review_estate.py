@@ -78,6 +78,8 @@ CASES: list[tuple[str, Changes, Changes]] = [
     ("", {}, {"east.subnets.s": make_subnet("10.64.0.0/13")}),
     ("T961", {"sites.west.capacity": {"vcpus": 5, "ram_gb": 12, "disk_tb": 1}}, {}),
     ("", {"sites.west.capacity": {"vcpus": 6, "ram_gb": 12, "disk_tb": 1}}, {}),
+    ("T961", {"sites.west.capacity": {"vcpus": 6, "ram_gb": 12, "disk_tb": 1}}, {"east.volumes.v1.size_gb": 433}),
+    ("T955 T962", {}, {f"{DB}.local_root": True, f"{DB}.volumes": [], "east.flavors.small.disk_gb": 30}),
     ("T962", NO_CEPH, {"east.volumes.v1.size_gb": 44}),
     ("", NO_CEPH, {"east.volumes.v1.size_gb": 43}),
     ("", {}, {"east.volumes.v1.size_gb": 4000}),
@@ -88,12 +90,12 @@ CASES: list[tuple[str, Changes, Changes]] = [
 def test_rule_reports_its_own_case_and_no_other(rule: str, changes: Changes, found: Changes, tmp_path: Path) -> None:
     checked = validate([write_town(tmp_path, changes, found)])
 
-    assert {one.id for one in checked.findings} & ESTATE_RULE_IDS == {rule} - {""}
+    assert {one.id for one in checked.findings} & ESTATE_RULE_IDS == {*rule.split()}
     assert checked.protection  # the review ran
 
 
 def test_every_estate_rule_has_a_case() -> None:
-    assert {rule for rule, _, _ in CASES} - {""} == ESTATE_RULE_IDS
+    assert {one for rule, _, _ in CASES for one in rule.split()} == ESTATE_RULE_IDS
 
 
 def test_servers_without_an_estate_file_are_reported_as_unchecked(tmp_path: Path) -> None:

@@ -26,10 +26,10 @@ from topology.language.positions import Places
 from topology.model import Application, Cloud, SiteRole
 from topology.review.context import ReviewContext
 from topology.review.run import ReviewResult, SkippedCheck
+from topology.review.whole_servers import ROOT_DISK_PASSES, SECONDS_PER_GIB
 
 UNANSWERED = "unknown"
 """The city and the tier that a draft uses until the operator names the real ones."""
-SCAN_MB_PER_S = 200
 MIN_BACKUP_AGE_S = 2 * 86400
 """A daily backup is up to a day old when the next one starts, and that one takes time too."""
 _DISCOVER = Text("run `govcloud discover`", "请执行 `govcloud discover`")
@@ -109,7 +109,10 @@ def _select_servers(
 
 
 def _find_unanswered(context: _EstateContext) -> Iterator[Problem]:
-    sites, fix = context.cloud.sites, Text("write it into the topology", "请在拓扑中填写")
+    sites, fix = (
+        context.cloud.sites,
+        Text("answer it in the topology; a draft marks the places with ASK", "请在拓扑中填写；草稿中以 ASK 标出"),
+    )
     for name, site in sites.items():
         keys = [key for key, is_open in (("city", site.city == UNANSWERED), ("power", not site.power)) if is_open]
         yield from _report(
@@ -242,7 +245,8 @@ def _find_missing_capacity(context: _EstateContext) -> Iterator[Problem]:
     for path, spec, site in context.applications:
         if (target := spec.protect.to if spec.protect else default) and target != site:
             for one in context.servers[path]:
-                incoming[target].update(one.estate.measure(one.server))
+                need = one.estate.measure(one.server)
+                incoming[target].update(need, disk_gb=math.ceil(need["disk_gb"]))  # the warm volumes stay too
     declared = ReviewContext(cloud).demand
     for site, needed in incoming.items():
         used, capacity, estate = declared[site].copy(), cloud.sites[site].capacity, context.estates.get(site)
@@ -263,18 +267,21 @@ def _find_missing_capacity(context: _EstateContext) -> Iterator[Problem]:
 
 def _find_slow_scans(context: _EstateContext) -> Iterator[Problem]:
     fix = Text(
-        "add `ceph` to the site, or choose a tier with a longer RPO", "请为该中心添加 `ceph`，或选择 RPO 更长的等级"
+        "choose a tier with a longer RPO, or boot from volumes and add `ceph` to the site",
+        "请选择 RPO 更长的等级，或改为从卷启动并为该中心添加 `ceph`",
     )
     for one in list_protected_applications(context.cloud):
-        servers = (found for found in context.servers.get(one.path, ()) if not context.cloud.sites[one.sources[0]].ceph)
-        size_gb = sum(found.estate.measure(found.server)["disk_gb"] for found in servers)
-        scan_s = size_gb * 1024**3 / (SCAN_MB_PER_S * 1e6)
+        scan_s, is_scanned = 0.0, not context.cloud.sites[one.sources[0]].ceph
+        for found in context.servers.get(one.path, ()):
+            use = found.estate.measure(found.server)
+            root_gb = found.estate.measure(found.server.model_copy(update={"volumes": ()}))["disk_gb"]
+            scan_s += (root_gb * ROOT_DISK_PASSES + (use["disk_gb"] - root_gb) * is_scanned) * SECONDS_PER_GIB
         # A point is oldest just before the next one is complete, and two scans of one server never overlap.
         if (age_s := max(one.interval_s, scan_s) + scan_s) > one.rpo_s:
-            age, rpo = format_duration(age_s), format_duration(one.rpo_s)
+            scan, age, rpo = map(format_duration, (scan_s, age_s, one.rpo_s))
             message = Text(
-                f"scanning {size_gb:,.0f} GiB at {SCAN_MB_PER_S} MB/s makes points up to {age} old; the RPO is {rpo}",
-                f"以 {SCAN_MB_PER_S} MB/s 扫描 {size_gb:,.0f} GiB，恢复点最多落后 {age}，而 RPO 为 {rpo}",
+                f"reading the disks takes about {scan}, so the newest point can be {age} old, but the RPO is {rpo}",
+                f"读取磁盘约需 {scan}，最新的恢复点最多落后 {age}，而 RPO 为 {rpo}",
             )
             yield Problem((*one.path, "protect"), message, fix)
 
