@@ -74,7 +74,7 @@ def record_copy_error(home: StateDirectory, server: ProtectedServer, error: Govc
     if error is None:
         path.unlink(missing_ok=True)
     else:
-        path.parent.mkdir(mode=0o700, exist_ok=True)
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(path, json.dumps([error.code, error.what, error.fix]))
 
 

@@ -124,7 +124,8 @@ def test_standbys_that_lost_their_slots_catch_up_automatically(demo_city: Deploy
         shell(demo_city, host, "systemctl", "stop", "patroni")
     shell(demo_city, primary, "systemctl", "stop", "govcloud-catchup.timer")
     sql(demo_city, primary, "ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
-    sql(demo_city, primary, *["INSERT INTO deeds (t) VALUES ('')", "SELECT pg_switch_wal()"] * 45)
+    alone = "SET synchronous_commit = local"  # the tier's RPO of 0 makes other commits wait for a second site
+    sql(demo_city, primary, alone, *["INSERT INTO deeds (t) VALUES ('')", "SELECT pg_switch_wal()"] * 45)
     waiting = "find /var/lib/postgresql -name '*.ready' -o -path '*/archive-queue/*/0*'"
     until("archived", lambda: not shell(demo_city, primary, "sh", "-c", f"{waiting}; :"))
     sql(demo_city, primary, "CHECKPOINT")
