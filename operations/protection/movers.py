@@ -23,7 +23,7 @@ from typing import Any, Self
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from govcloud.errors import GateRefused, GovcloudError, InputInvalid
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreachable
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from inventories.ansible import SshTarget
@@ -100,6 +100,7 @@ class MoverFleet:
         self._locks: dict[object, Lock] = defaultdict(Lock)
         self._apis: dict[str, SiteApi] = {}
         self._movers: dict[tuple[str, str], Mover] = {}
+        self._checked: set[tuple[str, str]] = set()
         self._paths: set[tuple[str, str]] = set()
 
     def __enter__(self) -> Self:
@@ -111,22 +112,28 @@ class MoverFleet:
 
     def connect(self, site: str) -> SiteApi:
         with self._locks[site]:
-            if site not in self._apis:
-                self._apis[site] = connect_to_site(self.cloud, site)
-            return self._apis[site]
+            api = self._apis[site] = self._apis.get(site) or connect_to_site(self.cloud, site)
+            return api
 
     @contextmanager
     def use(self, site: str, department: str) -> Iterator[Mover]:
         """Yield a department's mover, which is created if needed. After a failure, the next use checks it again."""
-        with self._locks[site, department]:
-            if (site, department) not in self._movers:
-                self._movers[site, department] = self._provide(site, department)
-            mover = self._movers[site, department]
+        key = site, department
         try:
-            yield mover
+            with self._locks[key]:
+                if key not in self._checked:
+                    known, current = self._movers.get(key), self._provide(site, department)
+                    is_same = known and known.server == current.server
+                    if known:  # other threads may still use the connection to a mover that has not changed
+                        (current if is_same else known).hosts.close()
+                    self._movers[key] = known if known and is_same else current
+                    self._checked.add(key)
+            yield self._movers[key]
         except GovcloudError as error:
             if isinstance(error, NoAnswer) or error.code == "site-query-rejected":
-                self._movers.pop((site, department), None)
+                self._checked.discard(key)
+            if isinstance(error, SiteUnreachable):  # a new connection fails in seconds, and the old one in a minute
+                self._apis.pop(error.where, None)
             raise
 
     def open_path(self, sender: Mover, receiver: Mover) -> None:

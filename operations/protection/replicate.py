@@ -289,7 +289,7 @@ class ServerCopy:
 
     def _is_snapshot_of(self, snapshot: str, volume: str) -> bool:
         row = (self.source.api.find(CINDER, f"/snapshots/{snapshot}") or {}).get("snapshot")
-        return bool(row) and (row["status"], row["volume_id"]) == ("available", volume)
+        return row is not None and (row["status"], row["volume_id"]) == ("available", volume)
 
     def _scan(self, disk: SourceDisk, source: str, written: Disk) -> Copied:
         with self.fleet.use(self.server.site, self.server.application.department) as reader:
