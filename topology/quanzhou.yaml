@@ -20,6 +20,8 @@ sites:
     title: {zh: 东海政务中心, en: Donghai government centre}
     power: [grid-east]
     capacity: {vcpus: 1600, ram_gb: 6400, disk_tb: 160}
+    # Movers (复制代理) copy the disks of whole servers. They use a network, image and flavor that the stacks create.
+    movers: &movers {network: quanzhou-private, image: debian-12, flavor: quanzhou-2c-4g-20d}
   # The Anxi EC park (安溪 EC 产业园): a T4 facility with space for 5,300 racks. `capacity` is this cloud's share.
   anxi:
     role: active
@@ -28,6 +30,7 @@ sites:
     title: {zh: 安溪 EC 产业园数据中心, en: Anxi EC park data centre}
     power: [grid-west]
     capacity: {vcpus: 4000, ram_gb: 16000, disk_tb: 800}
+    movers: *movers
   # Remote DR site (异地灾备) at Changle, Fuzhou, about 200 km up the coast, in another city and on another power grid.
   changle:
     role: dr
@@ -36,6 +39,7 @@ sites:
     title: {zh: 长乐数据中心, en: Changle data centre}
     power: [grid-fz]
     capacity: {vcpus: 1600, ram_gb: 6400, disk_tb: 400}
+    movers: *movers
 
 # WAN links (线路). Latency is one-way, in milliseconds; a synchronous commit across the active sites takes twice that.
 # The two direct government links (政务直连) use different carriers and ducts (管道), so one excavator cannot cut both.
@@ -68,6 +72,8 @@ tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6, failover: fast, full_backup: daily}
   important: {rto: 30m, rpo: 5m, gbt20988: 5}
   standard: {rto: 4h, rpo: 15m, gbt20988: 4}
+  # For servers that are copied whole (整机复制). Each recovery point reads the whole root disk, which takes minutes.
+  hourly: {rto: 8h, rpo: 1h, gbt20988: 3}
 
 # Images are uploaded to every site. The `file` path is relative to this file.
 images:
@@ -88,7 +94,7 @@ templates:
     zone: extranet
     floating: true
     openings: [{port: 80, source: any}, {port: 443, source: any}]
-  # govcloud does not replicate volumes. An application on this template must say in `data` where its records are.
+  # Only `protect` copies volumes. Without it, an application on this template must say in `data` where its records are.
   app-db:
     title: {zh: 带数据库的业务系统, en: Application with a database on a volume}
     flavor: {vcpus: 4, ram_gb: 8, disk_gb: 40}
@@ -183,7 +189,8 @@ services:
 # An application's `data` key (数据保护方式) says what keeps its RPO: `needs` if all its records are in the replicated
 # services under `needs`, `none` if it keeps no records, or `own-replication` if the department claims to replicate them
 # itself. An application without a `probe` is unverified. The applications on private networks keep their records out
-# of the extranet's database, so most of them are still unprotected. `govcloud assess` reports all of these by title.
+# of the extranet's database, so `protect` copies most of their servers whole to Changle, where they start only after
+# an approval. `govcloud assess` reports all of these by title.
 #
 # `drills` is a department's consent (演练许可) to the kinds of drill that may affect its application on production. Every
 # application that uses `citizen-db` notices a site loss or a partition; those that need no shared service do not.
@@ -258,7 +265,8 @@ departments:
     applications:
       household: {template: private-app, tier: critical, dr_count: 1, title: {zh: 户籍业务, en: Household registration},
         data: own-replication}
-      alarms: {template: private-app, tier: important, count: 2, title: {zh: 接处警, en: Alarm handling}}
+      alarms: {template: private-app, tier: hourly, count: 2, title: {zh: 接处警, en: Alarm handling},
+        protect: {to: changle}}
       appointments: {template: web-public, tier: standard, title: {zh: 办证预约, en: Appointments},
         data: needs, needs: {db: {database: citizen-db, connections: 5, size_gb: 5}},
         drills: {allow: [partition, site]}}
@@ -370,7 +378,8 @@ departments:
     title: {zh: 泉州市应急管理局, en: Emergency Management Bureau}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      command: {template: private-app, tier: critical, dr_count: 1, title: {zh: 应急指挥, en: Emergency command}}
+      command: {template: private-app, tier: hourly, dr_count: 1, title: {zh: 应急指挥, en: Emergency command},
+        protect: {to: changle}}
   audit:
     title: {zh: 泉州市审计局, en: Audit Office}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
@@ -505,7 +514,8 @@ departments:
     title: {zh: 泉州市国防动员办公室, en: National Defence Mobilisation Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      shelters: {template: private-app, tier: standard, title: {zh: 人防工程管理, en: Shelters}}
+      shelters: {template: private-app, tier: hourly, title: {zh: 人防工程管理, en: Shelters},
+        protect: {to: changle}}
   offices-administration:
     title: {zh: 泉州市机关事务管理局, en: Government Offices Administration}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
@@ -532,19 +542,22 @@ departments:
     title: {zh: 泉州海关联络室, en: Customs Liaison Office}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      declarations: {template: private-app, tier: important, title: {zh: 单一窗口报关, en: Single-window declarations}}
+      declarations: {template: private-app, tier: hourly, title: {zh: 单一窗口报关, en: Single-window declarations},
+        protect: {to: changle}}
   court:
     title: {zh: 泉州市中级人民法院, en: Intermediate People's Court}
     quota: {vcpus: 32, ram_gb: 64, disk_gb: 1024}
     applications:
-      cases: {template: private-app, tier: important, title: {zh: 案件管理, en: Case management}}
+      cases: {template: private-app, tier: hourly, title: {zh: 案件管理, en: Case management},
+        protect: {to: changle}}
       hearings: {template: web-public, tier: standard, title: {zh: 庭审公开, en: Public hearings},
         data: none}
   procuratorate:
     title: {zh: 泉州市人民检察院, en: People's Procuratorate}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}
     applications:
-      cases: {template: private-app, tier: important, title: {zh: 检察业务, en: Case management}}
+      cases: {template: private-app, tier: hourly, title: {zh: 检察业务, en: Case management},
+        protect: {to: changle}}
   meteorology:
     title: {zh: 泉州市气象局, en: Meteorological Bureau}
     quota: {vcpus: 16, ram_gb: 32, disk_gb: 512}

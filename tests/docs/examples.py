@@ -56,13 +56,18 @@ def _survives(cloud: Cloud) -> str:
     ends = [
         row["parts"]
         for row in found["failures"]
-        if any(one["subject"] in judged and one["grade_if_verified"] != "kept" for one in row["outcomes"])
+        if any(
+            one["subject"] in judged and one["grade_if_verified"] not in {"kept", "person"} for one in row["outcomes"]
+        )
     ]
     lost = [f"the {parts[0]['kind']} {parts[0]['name']}" for parts in ends if parts[0]["kind"] != "host"]
     alone = sum(map(_servers, (parts[0] for parts in ends if parts[0]["kind"] == "host")))
     lost += [f"any of {alone:,} non-redundant servers"] * bool(alone)
     confirmed = found["singles"]["kept"]
-    return f"{singles['kept']:,} of {singles['total']:,} ({confirmed:,}); not the loss of {', or of '.join(lost)}"
+    manual = f", and {singles['person']:,} more after an operator's decision" * bool(singles["person"])
+    return (
+        f"{singles['kept']:,} of {singles['total']:,} ({confirmed:,}){manual}; not the loss of {', or of '.join(lost)}"
+    )
 
 
 def _servers(host: dict[str, Any]) -> int:

@@ -15,6 +15,10 @@ from tests.topology.town import BAD, ROOT
 QUANZHOU_DATA: dict[str, Any] = yaml.safe_load((ROOT / "topology" / "quanzhou.yaml").read_text(encoding="utf-8"))
 # With this section, most changes to a schedule or an application would also trigger the rules that rehearsals.yaml tests.
 del QUANZHOU_DATA["rehearsals"]
+# Likewise, most changes to a site or a link would also trigger the rules that whole-servers.yaml tests.
+for _department in QUANZHOU_DATA["departments"].values():
+    for _application in _department["applications"].values():
+        _application.pop("protect", None)
 
 
 def load_cases(name: str) -> list[dict[str, Any]]:

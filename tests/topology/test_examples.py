@@ -100,9 +100,10 @@ def test_zhoushan_has_four_shared_databases_and_two_zones_at_one_site() -> None:
     assert [name for name, site in cloud.sites.items() if site.role is SiteRole.ACTIVE] == ["base"]
 
 
-def test_movers_of_zhoushan_are_made_of_what_its_stacks_create() -> None:
-    cloud = load_example("zhoushan")
-    addresses = load_address_plan(cloud, example_path("zhoushan"))
+@pytest.mark.parametrize("example", ["quanzhou", "zhoushan"])
+def test_movers_are_made_of_what_the_stacks_create(example: str) -> None:
+    cloud = load_example(example)
+    addresses = load_address_plan(cloud, example_path(example))
 
     for name, site in cloud.sites.items():
         built = foundation_inputs(cloud, addresses, name, dict.fromkeys(cloud.images, ""))

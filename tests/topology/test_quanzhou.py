@@ -156,18 +156,18 @@ def test_quanzhou_services_run_at_all_sites(cloud: Cloud) -> None:
 
 
 def test_quanzhou_protection_is_as_documented(cloud: Cloud) -> None:
-    """The hotline is protected, and only applications on private networks are unprotected."""
+    """The hotline is protected, none is unprotected, and only applications on private networks are copied whole."""
     protection = list_protection(cloud)
-    unprotected = [one.application.spec for one in protection if one.state == "unprotected"]
+    copied = [one.application.spec for one in protection if one.cause == "copied"]
 
     assert [one.application.name for one in protection if one.is_pass] == ["petitions-hotline"]
     assert Counter((str(one.state), one.application.spec.data) for one in protection if not one.is_pass) == {
         ("unverified", "needs"): 36,
         ("unverified", "none"): 9,
         ("claimed", "own-replication"): 2,
-        ("unprotected", None): 6,
+        ("unverified", None): 6,
     }
-    assert {cloud.templates[one.template].zone for one in unprotected} == {"private"}
+    assert {cloud.templates[one.template].zone for one in copied} == {"private"}
 
 
 def test_quanzhou_hotline_is_the_redmine_example(cloud: Cloud) -> None:

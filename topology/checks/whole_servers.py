@@ -115,7 +115,7 @@ def _list_protected(cloud: Cloud) -> Iterator[ProtectedApplication]:
         if not spec.protect or spec.program or spec.tier not in cloud.tiers or spec.protect.to not in cloud.sites:
             continue
         existing = find_existing_site(cloud, one.department, spec)
-        is_known = existing in cloud.sites if spec.servers else spec.template in cloud.templates
+        is_known = (spec.template in cloud.templates and not spec.servers) if spec.template else existing in cloud.sites
         if is_known and count_servers_by_site(cloud, one.department, spec):
             yield describe_protected_application(cloud, one.department, one.key, spec, spec.protect)
 

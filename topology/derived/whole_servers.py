@@ -19,6 +19,7 @@ class ProtectedApplication:
     """An application whose servers are copied whole. `name` is DEPARTMENT-APPLICATION.
 
     `sources` are the sites of its servers. Its own tier gives `rpo_s` and `test_interval_s`.
+    `test_port` is the port that a test boot checks: its `port`, or else the first TCP port that its template opens.
     """
 
     name: str
@@ -29,6 +30,7 @@ class ProtectedApplication:
     sources: tuple[str, ...]
     rpo_s: int
     test_interval_s: int
+    test_port: int | None = None
 
     @property
     def path(self) -> tuple[str, ...]:
@@ -69,8 +71,9 @@ def describe_protected_application(
     sources = tuple(site for site in count_servers_by_site(cloud, department, application) if site != protect.to)
     tier = cloud.tiers[application.tier]
     test_interval_s = tier.rehearse_every or DEFAULT_TEST_INTERVAL_S
-    name = f"{department}-{key}"
-    return ProtectedApplication(name, department, key, application, protect, sources, tier.rpo, test_interval_s)
+    opened = (one.port for one in cloud.get_template(application).openings if one.protocol == "tcp")
+    name, port = f"{department}-{key}", application.port or next(opened, None)
+    return ProtectedApplication(name, department, key, application, protect, sources, tier.rpo, test_interval_s, port)
 
 
 def compute_link_budget(cloud: Cloud, source: str, target: str) -> int:

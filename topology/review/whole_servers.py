@@ -73,7 +73,7 @@ def _find_slow_scans(context: ReviewContext) -> Iterator[Problem]:
 
 def _find_unchecked_boots(context: ReviewContext) -> Iterator[Problem]:
     for one in list_protected_applications(context.cloud):
-        if not one.spec.port:
+        if not one.test_port:
             message = Text(
                 "the application has no port, so a test boot cannot show that it serves",
                 "该应用没有端口，启动测试无法证明其能提供服务",
@@ -188,8 +188,8 @@ WHOLE_SERVER_REVIEWS = (
     ),
     warning_rule(
         "T663",
-        "An application with `protect` has a `port` that its test boots check.",
-        "设有 `protect` 的应用须有供启动测试检查的 `port`。",
+        "An application with `protect` has a port that its test boots check: its `port`, or one of its template's.",
+        "设有 `protect` 的应用须有供启动测试检查的端口：其 `port`，或其模板开放的端口。",
         _find_unchecked_boots,
     ),
     warning_rule(

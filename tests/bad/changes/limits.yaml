@@ -72,7 +72,7 @@
 - {rule: T541, fails: {departments.education.quota.vcpus: 5}, passes: {departments.education.quota.vcpus: 6}}
 - {rule: T542, fails: {sites.changle.capacity.vcpus: 45}, passes: {sites.changle.capacity.vcpus: 46}}
 - {rule: T543, fails: {sites.donghai.capacity.vcpus: 391}, passes: {sites.donghai.capacity.vcpus: 392}}
-- {rule: T544, fails: {sites.changle.capacity.vcpus: 195}, passes: {sites.changle.capacity.vcpus: 196}}
+- {rule: T544, fails: {sites.changle.capacity.vcpus: 181}, passes: {sites.changle.capacity.vcpus: 182}}
 - {rule: T545, fails: {departments.tax.quota.vcpus: 4001}, passes: {departments.tax.quota.vcpus: 4000}}
 - {rule: T546, fails: {zones.extranet.subnet_prefix: 29}, passes: {zones.extranet.subnet_prefix: 28}}
 - rule: T547

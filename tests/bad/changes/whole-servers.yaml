@@ -5,6 +5,9 @@
 # Ceph does not help with a root disk outside Cinder.
 - {rule: T662, fails: {templates.small.flavor.disk_gb: 38}, passes: {templates.small.flavor.disk_gb: 37}}
 - {rule: T663, fails: {departments.health.applications.registry.port: null}, passes: {}}
+- rule: T663
+  fails: {departments.schools.applications.clinic.port: null, departments.schools.applications.clinic.probe: null, templates.small.openings: [{port: 53, protocol: udp}]}
+  passes: {departments.schools.applications.clinic.port: null, departments.schools.applications.clinic.probe: null, templates.small.openings: [{port: 53}]}
 - {rule: T664, fails: {sites.west.capacity.vcpus: 4, templates.small.count: 2}, passes: {sites.west.capacity.vcpus: 5, templates.small.count: 2}}
 - {rule: T665, fails: {departments.health.quota.servers: 1}, passes: {departments.health.quota.servers: 2}}
 - {rule: T665, fails: {departments.schools.quota.vcpus: 4, templates.small.dr_count: 1}, passes: {departments.schools.quota.vcpus: 5, templates.small.dr_count: 1}}

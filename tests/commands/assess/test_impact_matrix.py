@@ -37,7 +37,7 @@ def test_matrix_distinguishes_site_loss_from_city_loss() -> None:
 
 def test_matrix_sorts_by_tier_and_omits_etcd() -> None:
     """An etcd cluster is assessed through the databases that depend on it."""
-    assert flagship().tiers == (("critical", 7), ("important", 10), ("standard", 3))
+    assert flagship().tiers == (("critical", 6), ("important", 8), ("standard", 2), ("hourly", 3))
     assert "quorum" not in {column.name for column in flagship().columns}
 
 

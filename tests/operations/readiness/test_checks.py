@@ -25,8 +25,9 @@ from health.probes.patroni import read_patroni
 from inventories.fleet import Fleet
 from operations.readiness.checks import CHECKS, judge_readiness
 from operations.readiness.publish import PASSED_METRIC, render_readiness_metrics
-from tests.dr_drills import city
 from tests.dr_drills.city import PRIMARY, REMOTE, SHUT, SILENT
+from tests.topology.changes import QUANZHOU_DATA
+from topology.model import Cloud
 from topology.model.sites import PowerOff
 
 DR_STORE, STALE_BACKUP = "files-changle-1", BackupAges(full=86_400 * 3, archived=30)
@@ -124,7 +125,9 @@ FAULTS = {
     "restores fail not-from-dr": lambda c: c.add_restore_test("citizen-db", repository="files-anxi-1"),
     "space fail full": lambda c: c.answer(read_host, PRIMARY, watches=WatchReading(diverged_space=DivergedSpace(6, 5))),
     "space unknown old-host": lambda c: c.answer(read_host, MEMBERS[0], watches=WatchReading()),
-    "protection fail unprotected": lambda c: c.change_cloud("departments", to=city.cloud().departments),
+    "protection fail unprotected": lambda c: c.change_cloud(
+        "departments", to=Cloud.model_validate(QUANZHOU_DATA).departments
+    ),
     "renewal fail stopped": lambda c: c.wait(4),
     "renewal fail never": lambda c: (c.home.folder / "last-renewal").unlink(),
     "renewal fail expiring": lambda c: c.answer(read_host, PRIMARY, system=SystemStatus("12", days_left={"host": 9})),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
@@ -18,20 +19,21 @@ from topology.assess.evidence import DrillEvidence
 from topology.load import load_cloud
 
 
-def load_revision(path: Path) -> TopologyRevision:
+def load_revision(folder: Path, changes: dict[str, Any]) -> TopologyRevision:
+    path = write_quanzhou(folder, changes)
+    shutil.copy(ledger_path(FILE), ledger_path(path))
     cloud = load_cloud(path)
     return TopologyRevision(assess_cloud(cloud), load_address_plan(cloud, path))
 
 
 @cache
 def baseline() -> TopologyRevision:
-    return load_revision(FILE)
+    with TemporaryDirectory() as folder:
+        return load_revision(Path(folder), {})
 
 
 def compare_with_baseline(folder: Path, changes: dict[str, Any], *drills: DrillEvidence) -> TopologyComparison:
-    path = write_quanzhou(folder, changes)
-    shutil.copy(ledger_path(FILE), ledger_path(path))
-    return TopologyComparison("main", baseline(), load_revision(path), drills)
+    return TopologyComparison("main", baseline(), load_revision(folder, changes), drills)
 
 
 def make_drill(scenario: str) -> DrillEvidence:
@@ -69,7 +71,7 @@ def test_newly_violated_objective_is_reported_with_its_failure(tmp_path: Path) -
 
 def test_new_application_is_compared_with_its_tier(tmp_path: Path) -> None:
     """It is reported only if it fares worse than the existing members of its tier."""
-    joined = {"template": "small-app", "tier": "important"}
+    joined = {"template": "small-app", "tier": "important", "data": "none"}
     same_tier = compare_with_baseline(tmp_path, {"departments.tax.applications.refunds": joined})
     stricter_tier = compare_with_baseline(
         tmp_path, {"departments.tax.applications.refunds": {**joined, "tier": "critical"}}

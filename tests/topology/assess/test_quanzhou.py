@@ -114,13 +114,16 @@ def test_components_with_the_same_effect_are_grouped_but_counted() -> None:
 
 
 def test_summary_starts_with_counts_then_unsurvived_failures() -> None:
-    """The loss of the city is the only single failure that violates objectives."""
+    """The loss of the city is the only single failure that violates objectives.
+
+    Without an active site or its power feed, the servers that are copied whole need an approved failover.
+    """
     lines = list(summarize_assessment(assessment()))
 
     assert lines[0].en.startswith("quanzhou survives 38 of 159 ")
-    assert +assessment().singles_if_verified == {Grade.KEPT: 158, Grade.DOWN: 1}
+    assert +assessment().singles_if_verified == {Grade.KEPT: 154, Grade.PERSON: 4, Grade.DOWN: 1}
     assert [line.en for line in lines if line.en.startswith("not survived")] == ["not survived: city quanzhou"]
-    assert "应急指挥" in lines[1].zh
+    assert "应急指挥" in lines[3].zh
     assert all(line.en and line.zh for line in lines)
 
 
