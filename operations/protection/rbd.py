@@ -35,7 +35,7 @@ def read_diff(ceph: Ceph, volume: str, base: str, snapshot: str) -> Iterator[byt
     yield from _run_rbd(
         ceph, image, "export-diff", "--no-progress", f"--from-snap={older}", f"--snap={newer}", "--path=-"
     )
-    # If a snapshot is deleted during the export, rbd can take its data for holes, and still succeed.
+    # If a snapshot is deleted during the export, rbd omits the rest of the changes, and still succeeds.
     listed = json.loads(b"".join(_run_rbd(ceph, image, "snap", "ls", "--format=json")))
     if missing := {older, newer} - {one["name"] for one in listed}:
         raise _explain_absence(ceph, image, min(missing))

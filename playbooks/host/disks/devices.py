@@ -60,10 +60,13 @@ class Device:
 
     def read_chunks(self) -> Iterator[memoryview]:
         """Yield the whole disk. A chunk is valid until the next one is requested."""
-        buffers = [memoryview(mmap.mmap(-1, CHUNK_BYTES, mmap.MAP_PRIVATE)) for _ in range(READS_AHEAD)]
+        memory = mmap.mmap(-1, READS_AHEAD * CHUNK_BYTES, mmap.MAP_PRIVATE)  # aligned, as direct reads require
+        with suppress(OSError):  # huge pages halve the CPU time of the reads, but not every kernel has them
+            memory.madvise(mmap.MADV_HUGEPAGE)
         reads: deque[Future[memoryview]] = deque()
         for index, offset in enumerate(range(0, self.disk.size, CHUNK_BYTES)):
-            reads.append(self.threads.submit(self._read, buffers[index % READS_AHEAD], offset))
+            buffer = memoryview(memory)[index % READS_AHEAD * CHUNK_BYTES :][:CHUNK_BYTES]
+            reads.append(self.threads.submit(self._read, buffer, offset))
             while len(reads) == READS_AHEAD or (reads and offset + CHUNK_BYTES >= self.disk.size):
                 chunk = self.wait_for(reads.popleft())
                 yield chunk

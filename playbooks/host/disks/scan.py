@@ -32,8 +32,11 @@ CHUNKS_AHEAD = 32
 
 These 64 KiB of tags fit into the receiver's socket buffer. It therefore never waits to send while the sender does.
 """
-COMPRESS_BELOW = 40_000_000
-"""The bandwidth limit, in bytes per second, up to which zlib is faster than the link for any data."""
+COMPRESS_BELOW = 30_000_000
+"""The bandwidth limit, in bytes per second, up to which the data is compressed.
+
+zlib shrinks programs and text to 30 to 40 % at 55 to 75 MB/s, but passes only 33 MB/s of encrypted data.
+"""
 ZEROS = bytes(BLOCK_BYTES)
 
 
