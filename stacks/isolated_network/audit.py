@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from ipaddress import ip_network
+from collections.abc import Collection, Iterator
+from ipaddress import IPv4Network, ip_network
 from typing import Any
 
 from govcloud.text import Text
@@ -26,28 +26,37 @@ def list_isolation_defects(api: SiteApi, spec: IsolatedNetworkSpec, built: Built
     ]
     # OVN adds a port for its metadata agent to every network. It has no address unless the subnet has DHCP.
     defects += [
-        Text(
-            f"the network has a port that is not the test's own: {port['id']}",
-            f"网络中有不属于本测试的端口 {port['id']}",
-        )
+        describe_foreign_port(port)
         for port in list_matching("ports", network_id=built.network_id)
         if port["device_id"] not in servers and port["fixed_ips"]
     ]
     for port in list_matching("ports", device_id=servers):
-        groups = port["security_groups"]
-        rules = list_matching("security-group-rules", security_group_id=groups) if groups else []
-        defects += _list_port_defects(spec, built, port, rules)
+        is_routed = port["id"] == built.outer_port_id
+        if port["network_id"] != built.network_id and not is_routed:
+            defects.append(describe_outside_port(port))
+        defects += list_port_defects(api, port, () if is_routed else (spec.cidr,))
     return defects
 
 
-def _list_port_defects(spec: IsolatedNetworkSpec, built: BuiltNetwork, port: Any, rules: list[Any]) -> Iterator[Text]:
-    name, is_routed = port["name"] or port["id"], port["id"] == built.outer_port_id
-    if port["network_id"] != built.network_id and not is_routed:
-        yield Text(f"the port {name} is outside the test network", f"端口 {name} 不在测试网络中")
+def describe_foreign_port(port: Any) -> Text:
+    return Text(
+        f"the network has a port that is not the test's own: {port['id']}", f"网络中有不属于本测试的端口 {port['id']}"
+    )
+
+
+def describe_outside_port(port: Any) -> Text:
+    name = port["name"] or port["id"]
+    return Text(f"the port {name} is outside the test network", f"端口 {name} 不在测试网络中")
+
+
+def list_port_defects(api: SiteApi, port: Any, allowed: Collection[IPv4Network]) -> Iterator[Text]:
+    """Yield each setting with which a port could send to an address outside `allowed`."""
+    name, groups = port["name"] or port["id"], port["security_groups"]
     if not port["port_security_enabled"] or port["allowed_address_pairs"]:
         yield Text(f"the port {name} can spoof its source address", f"端口 {name} 可以伪造源地址")
-    for rule in rules:
+    query = {"security_group_id": groups}
+    for rule in list_collection(api, NEUTRON, "/security-group-rules", "security_group_rules", query) if groups else ():
         peer = ip_network(rule["remote_ip_prefix"] or "0.0.0.0/0", strict=False)
-        is_inside = peer.version == 4 and peer.subnet_of(spec.cidr)
-        if rule["direction"] == "egress" and (is_routed or not is_inside):
+        is_inside = peer.version == 4 and any(map(peer.subnet_of, allowed))
+        if rule["direction"] == "egress" and not is_inside:
             yield Text(f"the port {name} may open connections to {peer}", f"端口 {name} 可以向 {peer} 发起连接")

@@ -13,7 +13,13 @@ from govcloud.polling import poll
 from govcloud.text import Text
 from stacks.isolated_network.api import CINDER, NEUTRON, NOVA, SiteApi
 from stacks.isolated_network.resources import NetworkLease
-from stacks.isolated_network.spec import MARK_KEY, AllowedTraffic, IsolatedNetworkSpec, IsolatedServerSpec
+from stacks.isolated_network.spec import (
+    MARK_KEY,
+    AllowedTraffic,
+    IsolatedNetworkSpec,
+    IsolatedRunSpec,
+    IsolatedServerSpec,
+)
 
 POLL_INTERVAL_S = 1.0
 BUILD_TIMEOUT_S = 1800.0
@@ -44,13 +50,13 @@ class BuiltNetwork:
     volume_ids: Mapping[str, str]
 
 
-def create_network(api: SiteApi, spec: IsolatedNetworkSpec, lease: NetworkLease) -> str:
+def create_network(api: SiteApi, spec: IsolatedRunSpec, lease: NetworkLease) -> str:
     """Create a test failover's empty network and return its id. Its description shows that a test is running."""
     fields = {"name": spec.run, "description": lease.format(spec.mark), "port_security_enabled": True}
     return str(api.send(NEUTRON, "POST", "/networks", {"network": fields})["network"]["id"])
 
 
-def write_lease(api: SiteApi, spec: IsolatedNetworkSpec, network_id: str, lease: NetworkLease) -> None:
+def write_lease(api: SiteApi, spec: IsolatedRunSpec, network_id: str, lease: NetworkLease) -> None:
     api.send(NEUTRON, "PUT", f"/networks/{network_id}", {"network": {"description": lease.format(spec.mark)}})
 
 

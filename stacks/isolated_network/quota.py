@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from govcloud.errors import GateRefused
 from govcloud.text import Text
@@ -34,12 +34,15 @@ def count_needed_quota(spec: IsolatedNetworkSpec) -> dict[str, int]:
 
 
 def require_quota(api: SiteApi, spec: IsolatedNetworkSpec) -> None:
+    require_free_quota(api, count_needed_quota(spec))
+
+
+def require_free_quota(api: SiteApi, needed: Mapping[str, int]) -> None:
     """Raise GateRefused, naming each limit that is too low, if the project lacks the quota for a test failover."""
-    needed = count_needed_quota(spec)
     short = {
         name: (needed[name], max(0, limit - used), used + needed[name])
         for name, limit, used in _read_quota(api, with_volumes=bool(needed["volumes"]))
-        if needed[name] and 0 <= limit < used + needed[name]
+        if needed.get(name) and 0 <= limit < used + needed[name]
     }
     if not short:
         return
@@ -66,6 +69,7 @@ def _read_quota(api: SiteApi, *, with_volumes: bool) -> Iterator[tuple[str, int,
         ("networks", "network"),
         ("subnets", "subnet"),
         ("ports", "port"),
+        ("routers", "router"),
         ("secgroups", "security_group"),
         ("secgroup-rules", "security_group_rule"),
         ("floating-ips", "floatingip"),

@@ -19,10 +19,15 @@ STALL_TIMEOUT_S = 180.0
 """The seconds without any resource being deleted after which the removal of a test failover is abandoned."""
 MAX_FAILED_ROUNDS = 3
 MAX_LISTED_RESOURCES = 6
+ROUTER_INTERFACES = frozenset(
+    {"network:router_interface", "network:router_interface_distributed", "network:ha_router_replicated_interface"}
+)
+"""The owners of the ports that connect subnets to a router. Neutron itself adds and deletes its other ports."""
 REMOVAL_ORDER = {
     "server": (NOVA, "servers"),
     "floating IP": (NEUTRON, "floatingips"),
     "port": (NEUTRON, "ports"),
+    "router": (NEUTRON, "routers"),
     "volume": (CINDER, "volumes"),
     "security group": (NEUTRON, "security-groups"),
     "subnet": (NEUTRON, "subnets"),
@@ -71,16 +76,19 @@ def parse_lease(words: Sequence[str]) -> NetworkLease | None:
 
 
 def is_overdue_test_network(description: str, cloud: str) -> bool:
-    """Return whether a network belongs to a test failover of this cloud that should have been removed."""
+    """Return whether a network belongs to a test failover of this cloud that should have been removed.
+
+    Only one network of a test has the lease, and it stands for the others.
+    """
     words = description.split()
     lease = parse_lease(words[3:])
-    return words[:2] == [MARK_PREFIX, cloud] and (lease is None or lease.until <= datetime.now(UTC))
+    return words[:2] == [MARK_PREFIX, cloud] and len(words) > 3 and (lease is None or lease.until <= datetime.now(UTC))
 
 
 def find_lease(resources: Sequence[IsolatedResource], run: str) -> NetworkLease | None:
     """Return the lease (expiry time) of a test failover, or None if its network is gone or has no valid lease."""
     networks = (resource for resource in resources if (resource.kind, resource.run) == ("network", run))
-    return next((parse_lease(network.mark_details) for network in networks), None)
+    return next(filter(None, (parse_lease(network.mark_details) for network in networks)), None)
 
 
 def list_isolated_resources(api: SiteApi, cloud: str, kinds: Sequence[str] = ()) -> list[IsolatedResource]:
@@ -159,6 +167,10 @@ def _remove_kind(api: SiteApi, list_remaining: Callable[[], list[IsolatedResourc
 def _delete_resource(api: SiteApi, resource: IsolatedResource) -> GovcloudError | None:
     service, collection = REMOVAL_ORDER[resource.kind]
     try:
+        if resource.kind == "router":
+            for port in list_collection(api, NEUTRON, "/ports", "ports", {"device_id": resource.id}):
+                if port["device_owner"] in ROUTER_INTERFACES:
+                    api.send(NEUTRON, "PUT", f"/routers/{resource.id}/remove_router_interface", {"port_id": port["id"]})
         api.send(service, "DELETE", f"/{collection}/{resource.id}")
     except GovcloudError as error:
         return error

@@ -15,6 +15,8 @@ It differs from that of a stack's label, so that no deployment adopts, changes o
 MARK_KEY = "govcloud_test_failover"
 """The Nova metadata key for a test server's owner label. Other resources have the label in their description."""
 SSH_PORT = 22
+BOOT_TEST_PREFIX = "test-boot-"
+"""The beginning of the run ID of a test that boots recovery points."""
 
 
 def build_owner_mark(cloud: str, run: str) -> str:
@@ -60,24 +62,30 @@ class AccessPortSpec:
 
 
 @dataclass(frozen=True)
-class IsolatedNetworkSpec:
-    """The network and servers to create for one test failover. The servers power themselves off at `deadline`."""
+class IsolatedRunSpec:
+    """The owner of one test failover's resources, and the time at which they are due for removal."""
 
     cloud: str
     run: str
     operator: str
-    cidr: IPv4Network
     deadline: datetime
+
+    @property
+    def mark(self) -> str:
+        return build_owner_mark(self.cloud, self.run)
+
+
+@dataclass(frozen=True)
+class IsolatedNetworkSpec(IsolatedRunSpec):
+    """The network and servers to create for one test failover. The servers power themselves off at `deadline`."""
+
+    cidr: IPv4Network
     public_key: str
     access: IsolatedServerSpec
     access_port: AccessPortSpec
     copies: tuple[IsolatedServerSpec, ...]
     availability_zone: str | None = None
     volume_zone: str | None = None
-
-    @property
-    def mark(self) -> str:
-        return build_owner_mark(self.cloud, self.run)
 
     @property
     def servers(self) -> tuple[IsolatedServerSpec, ...]:
