@@ -31,7 +31,9 @@ from stacks.isolated_network.resources import (
     list_isolated_resources,
     remove_isolated_resources,
 )
+from stacks.isolated_network.spec import BOOT_TEST_PREFIX
 from stacks.store.sharing import try_pull_state
+from topology.derived.whole_servers import list_protected_applications
 from topology.model import Cloud, SiteRole
 
 LEASE_DURATION = timedelta(minutes=3)
@@ -87,6 +89,12 @@ class LeftoverRemover:
                 _remove_unless_in_use(self.home, folder)
         return outcome
 
+    def require_free_site(self, api: SiteApi) -> None:
+        """Remove the leftover tests. Raises GovcloudError if that fails, or if a test is running or kept."""
+        earlier = self.remove_tests(api, with_kept=False)
+        for error in (*earlier.errors, *(build_busy_error(run, lease) for run, lease in earlier.remaining.items())):
+            raise error
+
     def _is_still_needed(self, run: str, lease: NetworkLease, *, with_kept: bool) -> bool:
         is_running_here = is_local_controller_alive(self.home, run)
         if lease.state == "kept":
@@ -128,7 +136,7 @@ def list_unremoved_tests(home: StateDirectory) -> list[IsolatedFailoverResult]:
 
 
 def remove_test_failovers(deployed: DeployedCloud, *, with_kept: bool) -> RemovalOutcome:
-    """Remove leftover tests at every DR site. With `with_kept`, a test that is still running counts as an error."""
+    """Remove leftover tests wherever tests run. With `with_kept`, a test that is still running counts as an error."""
     cloud, home, note = deployed.cloud, deployed.home, deployed.note
     try_pull_state(home, note)
 
@@ -166,7 +174,7 @@ def remove_overdue_tests(deployed: DeployedCloud) -> None:
 
 
 def _list_test_sites(cloud: Cloud, records: Sequence[IsolatedFailoverResult]) -> Iterator[str]:
-    used = {record.site for record in records}
+    used = {record.site for record in records} | {one.protect.to for one in list_protected_applications(cloud)}
     return (name for name, site in cloud.sites.items() if site.role is SiteRole.DR or name in used)
 
 
@@ -181,6 +189,12 @@ def build_busy_error(run: str, lease: NetworkLease) -> GateRefused:
         fix = Text(
             "wait, or remove it with `govcloud drill remove-test-failover PATH`",
             "请等待，或用 `govcloud drill remove-test-failover PATH` 清除",
+        )
+    elif run.startswith(BOOT_TEST_PREFIX):
+        what = Text(f"{lease.operator} is testing recovery points", f"{lease.operator} 正在测试恢复点")
+        fix = Text(
+            f"wait for it; if its controller has died, try again after {until}",
+            f"请等待；若其控制进程已退出，请在 {until} 之后重试",
         )
     else:
         what = Text(f"{lease.operator} is running a test failover", f"{lease.operator} 正在进行隔离切换测试")

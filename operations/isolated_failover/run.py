@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from threading import Event, Thread
+from typing import Protocol
 
 from dr_drills.drills.failover_tools import FailoverTools, build_failover_tools
 from dr_drills.drills.guards.policy import require_test_failover_permitted
@@ -60,7 +61,7 @@ from stacks.isolated_network.resources import (
     list_isolated_resources,
     remove_isolated_resources,
 )
-from stacks.isolated_network.spec import IsolatedNetworkSpec
+from stacks.isolated_network.spec import IsolatedRunSpec
 
 RENEW_INTERVAL_S = 30.0
 RIVAL_WAIT_S, POLL_INTERVAL_S = 30.0, 1.0
@@ -78,6 +79,15 @@ class IsolatedFailoverRequest:
     source: DataSource
     keep: bool
     lifetime_s: int
+
+
+class SiteTest(Protocol):
+    """A test of any kind that has resources at a site."""
+
+    @property
+    def api(self) -> SiteApi: ...
+    @property
+    def spec(self) -> IsolatedRunSpec: ...
 
 
 class RunAborter:
@@ -148,10 +158,7 @@ def _prepare_test(tools: FailoverTools, plan: IsolatedFailoverPlan, request: Iso
     cloud, inventory, note = deployed.cloud, deployed.inventory, deployed.note
     topology_dir = deployed.path if deployed.path.is_dir() else deployed.path.parent
     api = connect_to_site(cloud, plan.site)
-    remover = LeftoverRemover(inventory.home, lambda: get_journal_replicas(tools).heads_only(), note)
-    earlier = remover.remove_tests(api, with_kept=False)
-    for error in (*earlier.errors, *(build_busy_error(run, lease) for run, lease in earlier.remaining.items())):
-        raise error
+    LeftoverRemover(inventory.home, lambda: get_journal_replicas(tools).heads_only(), note).require_free_site(api)
     if (bundle := find_bundle(cloud, topology_dir)) is None:
         raise bundle_missing_error(deployed.path)
     sizes = {
@@ -195,9 +202,7 @@ def _create_result(test: PreparedTest, *, is_production: bool) -> IsolatedFailov
     )
 
 
-def run_and_remove(
-    test: PreparedTest, record: IsolatedRunRecord, aborter: RunAborter, work: Callable[[], None]
-) -> None:
+def run_and_remove(test: SiteTest, record: IsolatedRunRecord, aborter: RunAborter, work: Callable[[], None]) -> None:
     """Call `work`, record any error, and then delete the test's resources unless they are marked as kept."""
     try:
         with aborter.allow_abort():
@@ -215,7 +220,7 @@ def run_and_remove(
         record.end()
 
 
-def _remove_test(test: PreparedTest, record: IsolatedRunRecord) -> None:
+def _remove_test(test: SiteTest, record: IsolatedRunRecord) -> None:
     shutil.rmtree(locate_access_folders(record.home, test.spec.run), ignore_errors=True)
     try:
         with record.record_phase("remove"):
@@ -263,11 +268,11 @@ def _run_phases(test: PreparedTest, record: IsolatedRunRecord, aborter: RunAbort
             record.result.resources = "kept"
 
 
-def _build_running_lease(spec: IsolatedNetworkSpec) -> NetworkLease:
+def _build_running_lease(spec: IsolatedRunSpec) -> NetworkLease:
     return NetworkLease("running", min(datetime.now(UTC) + LEASE_DURATION, spec.deadline), spec.operator)
 
 
-def acquire_site_lease(api: SiteApi, spec: IsolatedNetworkSpec) -> str:
+def acquire_site_lease(api: SiteApi, spec: IsolatedRunSpec) -> str:
     """Create the test network and return its id. Raises GateRefused if another test failover is using the site.
 
     Each controller checks for other tests only after creating its own network, so two concurrent tests cannot miss each
@@ -286,9 +291,7 @@ def acquire_site_lease(api: SiteApi, spec: IsolatedNetworkSpec) -> str:
 
 
 @contextmanager
-def hold_lease(
-    api: SiteApi, spec: IsolatedNetworkSpec, network_id: str, on_deadline: Callable[[], None]
-) -> Iterator[None]:
+def hold_lease(api: SiteApi, spec: IsolatedRunSpec, network_id: str, on_deadline: Callable[[], None]) -> Iterator[None]:
     """Renew the test failover's lease while the block runs. At the deadline, call `on_deadline` in another thread."""
     ended = Event()
 
