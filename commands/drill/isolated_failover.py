@@ -15,15 +15,21 @@ from govcloud.durations import format_duration
 from govcloud.errors import AnswerNo, GovcloudError, OutcomeUnknown, WrongUsage
 from govcloud.files import write_atomically
 from govcloud.text import Text
+from govcloud.times import format_time
 
 if TYPE_CHECKING:
     from dr_drills.evidence.isolated_failovers import DataSource, IsolatedFailoverResult, StoredMessage
+    from operations.isolated_failover.record import IsolatedRunRecord
     from playbooks.controller.deployed_cloud import DeployedCloud
 
 MIN_LIFETIME_S, MAX_LIFETIME_S = 60, 14 * 86400
 TABLES_FILE = "report.txt"
 VERDICTS = {"pass": Text("pass", "通过"), "fail": Text("FAIL", "未通过"), "unknown": Text("unknown", "未知")}
-SOURCES = {"replica": Text("replica", "备库"), "backup": Text("backup", "备份")}
+SOURCES = {
+    "replica": Text("replica", "备库"),
+    "backup": Text("backup", "备份"),
+    "point": Text("recovery points", "恢复点"),
+}
 RESOURCE_STATES = {
     "removed": Text("removed, with no leftovers", "已清除并确认无残留"),
     "kept": Text("kept until the deadline", "保留至截止时间"),
@@ -44,10 +50,17 @@ COPY_COLUMNS = (
     Text("size", "大小"),
 )
 
+POINT_COLUMNS = (
+    Text("application", "应用"),
+    Text("server", "服务器"),
+    Text("recovery point", "恢复点"),
+    Text("answered by", "应答方式"),
+)
+
 
 @dataclass(frozen=True)
 class IsolatedFailoverReport:
-    """The result of `drill test-failover`. `access` is the folder with the SSH keys if the test ran with --keep."""
+    """The result of one test failover. `access` is the folder with the SSH keys if the test ran with --keep."""
 
     result: IsolatedFailoverResult
     messages: Sequence[GovcloudError]
@@ -93,17 +106,22 @@ def run_test_failover(
     keep: bool,
 ) -> int:
     from dr_drills.drills.window import require_open_window
-    from operations.isolated_failover.inspection import locate_access_folders
     from operations.isolated_failover.run import IsolatedFailoverRequest, run_isolated_failover
 
     request = IsolatedFailoverRequest(applications, source, keep, lifetime_s)
     require_open_window(window)
-    record = run_isolated_failover(deployed, request, find_lab)
+    return console.print_report(save_report(run_isolated_failover(deployed, request, find_lab)), list_report_tables)
+
+
+def save_report(record: IsolatedRunRecord) -> IsolatedFailoverReport:
+    """Return the report of a test that has ended, and store its tables beside the journal."""
+    from operations.isolated_failover.inspection import locate_access_folders
+
     access = locate_access_folders(record.home, record.result.run) if record.result.resources == "kept" else None
     report = IsolatedFailoverReport(record.result, record.errors, record.journal.folder, access)
     with suppress(OSError):  # the report is also printed
         write_atomically(report.folder / TABLES_FILE, render_tables(report))
-    return console.print_report(report, list_report_tables)
+    return report
 
 
 def render_tables(report: IsolatedFailoverReport) -> str:
@@ -132,7 +150,8 @@ def list_report_tables(report: IsolatedFailoverReport) -> Iterator[Table]:
         (one.application, one.need, one.source_host, str(one.items), f"{one.bytes / 1e6:.1f} MB")
         for one in result.copies
     )
-    yield Table(COPY_COLUMNS, tuple(copies))
+    points = tuple((one.application, one.name, format_time(one.taken), one.answer or "-") for one in result.points)
+    yield Table(POINT_COLUMNS, points) if points else Table(COPY_COLUMNS, tuple(copies))
     yield Table((Text("not tested", "未测试的内容"),), tuple((_to_text(one),) for one in result.not_tested))
     yield Table(
         (Text("test failover", "隔离切换测试"), Text(result.run, result.run)), tuple(_list_summary_rows(report))
@@ -143,10 +162,10 @@ def _list_summary_rows(report: IsolatedFailoverReport) -> Iterator[tuple[Cell, C
     result = report.result
     yield Text("result", "结果"), VERDICTS[result.verdict]
     yield Text("site", "数据中心"), result.site
-    yield Text("databases from", "数据库来源"), SOURCES[result.source]
+    yield Text("data from", "数据来源"), SOURCES[result.source]
     yield Text("isolation", "网络隔离"), VERDICTS[result.isolation]
     yield Text("resources", "资源"), RESOURCE_STATES[result.resources]
-    if result.resources != "removed":
+    if result.resources != "removed" and not result.points:  # nothing of ours runs in a booted point
         yield Text("servers power off at", "服务器关机时间"), f"{result.deadline:%Y-%m-%d %H:%M:%S} UTC"
     yield Text("report", "报告"), str(report.folder)
     if report.access:

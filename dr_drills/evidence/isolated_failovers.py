@@ -16,7 +16,7 @@ ISOLATED_FAILOVERS_FOLDER = "test-failovers"
 RESULT_FILE = "report.json"
 
 IsolatedVerdict = Literal["pass", "fail", "unknown"]
-DataSource = Literal["replica", "backup"]
+DataSource = Literal["replica", "backup", "point"]
 
 
 class StoredMessage(BaseModel):
@@ -31,7 +31,7 @@ class IsolatedApplicationResult(BaseModel):
     """One application's result in an isolated test failover. A measurement that was not made is None.
 
     `time_to_service_s` runs from the start of the test until the probe passed. `data_age_s` is the most that the
-    application's databases were behind production when they were copied. `reason` explains any verdict but a pass.
+    application's data was behind production when it was copied. `reason` explains any verdict but a pass.
     """
 
     name: str
@@ -52,6 +52,17 @@ class CopiedData(BaseModel):
     items: int
     bytes: int
     age_s: float | None = None
+
+
+class BootedPoint(BaseModel):
+    """A recovery point that a test booted. `answer` is how the guest showed that it was up; empty if it did not."""
+
+    application: str
+    server: str
+    name: str
+    point: str
+    taken: AwareDatetime
+    answer: str = ""
 
 
 class IsolatedPhase(BaseModel):
@@ -86,6 +97,7 @@ class IsolatedFailoverResult(BaseModel):
     removed: AwareDatetime | None = None
     applications: list[IsolatedApplicationResult] = []
     copies: list[CopiedData] = []
+    points: list[BootedPoint] = []
     phases: list[IsolatedPhase] = []
     errors: list[StoredMessage] = []
     not_tested: list[StoredMessage] = []

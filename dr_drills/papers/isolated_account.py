@@ -31,7 +31,11 @@ TEST_FAILOVER_PURPOSE = Text(
     "production.",
     "在不影响生产业务的前提下，检验应用能否利用灾备中心留存的数据启动并提供服务。",
 )
-DATA_SOURCES = {"replica": Text("the DR replica", "灾备中心副本"), "backup": Text("backups", "备份")}
+DATA_SOURCES = {
+    "replica": Text("the DR replica", "灾备中心副本"),
+    "backup": Text("backups", "备份"),
+    "point": Text("recovery points of whole servers", "整机恢复点"),
+}
 PHASES = {
     "build": (RecordStage.PREPARE, Text("Create the test network and servers", "创建测试网络和云服务器")),
     "isolate": (RecordStage.PREPARE, Text("Check that the test network is isolated", "检查测试网络是否隔离")),
