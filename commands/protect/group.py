@@ -26,6 +26,36 @@ _VERIFY = CommandHelp(
     ),
     ("govcloud protect verify city.yaml --application health-registry",),
 )
+_TEST = CommandHelp(
+    Text(
+        "Boot each application's recovery points in an isolated network, run its probe, and remove the copies.",
+        "在隔离网络中启动各应用的恢复点，执行其探针，然后清除测试副本。",
+    ),
+    (
+        "govcloud protect test city.yaml --application health-registry --at '2h ago'",
+        "govcloud protect test city.yaml --due",
+    ),
+)
+At = Annotated[
+    str,
+    typer.Option(
+        metavar="TIME",
+        help=Text(
+            "boot the newest points taken by this time, such as '2026-03-01 14:05+08:00'",
+            "启动不晚于该时刻的最新恢复点，如 '2026-03-01 14:05+08:00'",
+        ).say(LANG),
+    ),
+]
+Due = Annotated[
+    bool,
+    typer.Option(
+        "--due",
+        help=Text(
+            "skip applications that passed within half of their tier's `rehearse_every`",
+            "跳过在其等级的 `rehearse_every` 的一半时间内通过测试的应用",
+        ).say(LANG),
+    ),
+]
 Applications = Annotated[
     list[str] | None,
     typer.Option(
@@ -70,6 +100,15 @@ def run(
     from commands.protect.run import run_work
 
     return run_work(console, path, "copy", application or (), parallel, forever=forever)
+
+
+@command(protect, "test", about=_TEST)
+def boot_points(
+    console: Console, path: o.Topology, application: Applications = None, at: At = "", *, due: Due = False
+) -> int:
+    from commands.protect.boot_tests import run_tests
+
+    return run_tests(console, path, application or (), at, only_due=due)
 
 
 @command(protect, "verify", about=_VERIFY)
