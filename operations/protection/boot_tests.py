@@ -261,7 +261,7 @@ class BootTest:
                 config_drive=True,  # it stands in for the metadata service
                 availability_zone=self.site.availability_zone,
             )
-            one.answer = prober.watch_boot(server, application.spec.port, start)
+            one.answer = prober.watch_boot(server, application.test_port, start)
             if not prober.list_addresses(server):
                 return "unknown", Text(f"{one.name} has no IPv4 address to check", f"{one.name} 没有可检查的 IPv4 地址")
             if not one.answer:
@@ -278,7 +278,7 @@ class BootTest:
         prober: Prober,
         result: IsolatedFailoverResult,
     ) -> Judgement:
-        spec = application.spec
+        spec = application.spec.model_copy(update={"port": application.test_port})
         serving = {*self.applications} - {one.application for one in result.points if not one.answer}
         if lacking := [key for key, need in spec.needs.items() if not need.secret and need.application not in serving]:
             return "unknown", Text(
