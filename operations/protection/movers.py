@@ -10,7 +10,7 @@ import base64
 import json
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
@@ -41,10 +41,16 @@ from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.readiness import check_readiness
 from playbooks.host.disks.calls import BUSY, PORTS, HoldLease, Lease
 from stacks.encryption import open_secrets
-from stacks.isolated_network.api import GLANCE, NEUTRON, NOVA, SiteApi, connect_to_site, list_collection
+from stacks.isolated_network.api import NEUTRON, NOVA, SiteApi, connect_to_site, list_collection
 from stacks.isolated_network.build import BUILD_TIMEOUT_S
 from stacks.isolated_network.spec import SSH_PORT
-from stacks.names import is_uuid
+from stacks.recovery_points.movers import (
+    delete_server,
+    list_named_servers,
+    list_own_objects,
+    name_mover,
+    resolve_reference,
+)
 from stacks.recovery_points.pause import read_state
 from stacks.recovery_points.storage import await_state
 from topology.model.whole_servers import Movers
@@ -54,10 +60,6 @@ MADE_OF, HOST_KEY = "govcloud_made_of", "govcloud_host_key"
 KEY_NONCE = b"mover login."
 Rule = tuple[str, str, int, int]
 """A TCP rule of a security group: its direction, the peer's CIDR, and the first and last port."""
-
-
-def name_mover(cloud: str, department: str) -> str:
-    return f"govcloud-mover.{cloud}.{department}"
 
 
 @dataclass(frozen=True)
@@ -194,12 +196,12 @@ class MoverFleet:
         made_of = sha256(f"{self.get_settings(site)!r}{self.user_data}".encode()).hexdigest()[:16]
         group, port, address = self._provide_port(api, name)
         found = None
-        for row in _list_servers(api, name):
+        for row in list_named_servers(api, name):
             # A mover is never started again, because it might boot from one of the guests' disks that it holds.
             if not found and row["status"] in {"ACTIVE", "BUILD"} and row["metadata"].get(MADE_OF) == made_of:
                 found = row
             else:
-                _delete_server(api, row["id"])
+                delete_server(api, row["id"])
         if not found:
             self.deployed.note(Text(f"creating {label}", f"正在创建 {label}"))
         server = found["id"] if found else self._create_server(api, name, port["id"], made_of)
@@ -210,7 +212,7 @@ class MoverFleet:
             hosts, host_key = self.log_in(site, label, server, address, known_key)
         except GovcloudError:
             with suppress(GovcloudError):
-                _delete_server(api, server)
+                delete_server(api, server)
             raise
         if not known_key:
             api.send(NOVA, "POST", f"/servers/{server}/metadata", {"metadata": {HOST_KEY: host_key}})
@@ -248,30 +250,6 @@ class MoverFleet:
         return str(api.send(NOVA, "POST", "/servers", {"server": fields})["server"]["id"])
 
 
-def resolve_reference(api: SiteApi, kind: str, reference: str) -> str:
-    """Return the ID of the one network, image or flavor that `sites.*.movers` names."""
-    query: dict[str, str] = {"id" if is_uuid(reference) else "name": reference}
-    if kind == "flavor":
-        rows = list_collection(api, NOVA, "/flavors", "flavors", {"is_public": "None"})
-    else:
-        rows = list_collection(api, GLANCE if kind == "image" else NEUTRON, f"/{kind}s", f"{kind}s", query)
-    ids = {row["id"] for row in rows if reference in {row["id"], row["name"]}}
-    if len(ids) != 1:
-        raise InputInvalid(
-            Text(
-                f"{api.site} has {len(ids)} {kind}s named {reference}",
-                f"{api.site} 有 {len(ids)} 个名为 {reference} 的 {kind}",
-            ),
-            code="mover-reference-unresolved",
-            where=f"sites.{api.site}.movers.{kind}",
-            fix=Text(
-                f"give the ID from `openstack {kind} list`, or run `govcloud deploy` if it creates this {kind}",
-                f"请填写 `openstack {kind} list` 中的 ID；若该资源由 `govcloud deploy` 创建，请先部署",
-            ),
-        )
-    return str(ids.pop())
-
-
 def find_external_network(api: SiteApi, network: str) -> str:
     """Return the external network of the router to which a network is connected."""
     query = {"network_id": network, "fields": ["device_id", "device_owner"]}
@@ -286,50 +264,15 @@ def find_external_network(api: SiteApi, network: str) -> str:
     )
 
 
-def remove_movers(api: SiteApi, cloud: str, is_obsolete: Callable[[str], bool]) -> list[str]:
-    """Delete the movers of the departments that `is_obsolete` selects, and return those departments.
-
-    Nova only detaches the volumes of a deleted mover, so all recovery points stay.
-    """
-    prefix = name_mover(cloud, "")
-    groups = list_collection(api, NEUTRON, "/security-groups", "security_groups", {"project_id": api.project_id})
-    names = {one["name"] for one in groups if one["name"].startswith(prefix)}
-    obsolete = sorted(name for name in names if is_obsolete(name.removeprefix(prefix)))
-    for name in obsolete:
-        for row in _list_servers(api, name):
-            _delete_server(api, row["id"])
-        for kind, key in (("floatingip", "description"), ("port", "name"), ("security_group", "name")):
-            for row in _list_own(api, kind, {key: name}):
-                api.send(NEUTRON, "DELETE", f"/{kind.replace('_', '-')}s/{row['id']}")
-    return [name.removeprefix(prefix) for name in obsolete]
-
-
-def _list_servers(api: SiteApi, name: str) -> list[Any]:
-    rows = list_collection(api, NOVA, "/servers/detail", "servers", {"name": name})
-    return sorted((row for row in rows if row["name"] == name), key=lambda row: (row["created"], row["id"]))
-
-
-def _delete_server(api: SiteApi, server: str) -> None:
-    api.send(NOVA, "DELETE", f"/servers/{server}")
-    await_state(api, f"server {server}", lambda: "left" if api.find(NOVA, f"/servers/{server}") else "", ("",), 300)
-
-
 def _get_address(port: Any) -> str:
     return str(next(one["ip_address"] for one in port["fixed_ips"] if ":" not in one["ip_address"]))
 
 
-def _list_own(api: SiteApi, kind: str, identity: dict[str, str]) -> list[Any]:
-    path, query = f"/{kind.replace('_', '-')}s", {**identity, "project_id": api.project_id}
-    return sorted(
-        list_collection(api, NEUTRON, path, f"{kind}s", query), key=lambda row: (row["created_at"], row["id"])
-    )
-
-
 def _ensure(api: SiteApi, kind: str, identity: dict[str, str], **fields: Any) -> Any:
     """Return the oldest Neutron object with this identity, so that two controllers that both create one agree."""
-    if not (rows := _list_own(api, kind, identity)):
+    if not (rows := list_own_objects(api, kind, identity)):
         api.send(NEUTRON, "POST", f"/{kind.replace('_', '-')}s", {kind: identity | fields})
-        rows = _list_own(api, kind, identity)
+        rows = list_own_objects(api, kind, identity)
     return rows[0]
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import base64
 import zlib
-from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -19,9 +18,14 @@ from pydantic import AwareDatetime, BaseModel
 
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
-from stacks.isolated_network.api import CINDER, SiteApi, list_collection
+from stacks.isolated_network.api import CINDER, SiteApi
 from stacks.recovery_points.description import ServerDescription
-from stacks.recovery_points.storage import SNAPSHOT_PREFIX, OwnStorage, build_storage_name, delete_snapshot
+from stacks.recovery_points.storage import (
+    OwnStorage,
+    build_storage_name,
+    delete_snapshot,
+    list_site_storage,
+)
 
 MANIFEST_KEY, FIRST_SNAPSHOT_KEY = "manifest_", "first_snapshot"
 MAX_VALUE_CHARACTERS = 255
@@ -99,13 +103,8 @@ def list_points(storage: OwnStorage) -> list[RecoveryPoint]:
 
 def list_site_points(api: SiteApi, cloud: str) -> dict[str, list[RecoveryPoint]]:
     """Return the points of all servers that are copied to a site, by the server's ID, from one listing."""
-    prefix, _, suffix = (SNAPSHOT_PREFIX + build_storage_name(cloud, "*", "point")).partition("*")
-    rows = defaultdict(list)
-    for row in list_collection(api, CINDER, "/snapshots/detail", "snapshots"):
-        server = (row["name"] or "").removeprefix(prefix).removesuffix(suffix)
-        if row["name"] == prefix + server + suffix and len(server) == 36:  # another cloud's name may begin with ours
-            rows[server].append(row)
-    return {server: parse_points(snapshots) for server, snapshots in rows.items()}
+    listed = list_site_storage(api, cloud, "snapshots")
+    return {server: parse_points(rows) for (server, purpose), rows in listed.items() if purpose == "point"}
 
 
 def parse_points(snapshots: Sequence[Any]) -> list[RecoveryPoint]:
@@ -149,6 +148,17 @@ def find_point(points: Sequence[RecoveryPoint], until: datetime | None = None) -
     return next((one for one in usable if until is None or one.manifest.taken <= until), None)
 
 
+def find_failed_test(points: Sequence[RecoveryPoint]) -> RecoveryPoint | None:
+    """Return the newest point whose test boot failed, unless a later test has passed on it or on a newer point."""
+    passed_at = datetime.min.replace(tzinfo=UTC)
+    for point in reversed(points):
+        if point.is_usable and point.get_result("tested") == "pass":
+            passed_at = max(passed_at, point.notes["tested"].at)
+        elif point.get_result("tested") == "fail" and point.notes["tested"].at >= passed_at:
+            return point
+    return None
+
+
 def start_point_snapshots(storage: OwnStorage, volumes: Sequence[str]) -> list[str]:
     """Start the snapshots of a new point. Each of the others names the first, which will have the manifest."""
     first = storage.start_snapshot(volumes[0])
@@ -186,7 +196,15 @@ def select_kept(points: Sequence[RecoveryPoint], keep_s: int) -> set[str]:
     for name in NOTE_NAMES:
         noted = sorted((point for point in usable if name in point.notes), key=lambda point: point.notes[name].at)
         kept += noted[-1:] + [point for point in noted if point.get_result(name) == "pass"][-1:]
+    if failed := find_failed_test(usable):  # without it, an earlier pass would count again
+        kept.append(failed)
     return {point.id for point in kept}
+
+
+def count_kept(keep_s: int) -> int:
+    """Return the most points that `select_kept` keeps of a server that has not failed over."""
+    noted = 5  # the last verification and test, the last pass of each, and a failed test
+    return NEWEST_KEPT + HOURS_KEPT + -(-keep_s // DAY_S) + 1 + noted
 
 
 def prune_points(storage: OwnStorage, keep_s: int) -> list[Any]:

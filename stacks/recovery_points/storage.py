@@ -6,11 +6,13 @@ can forge or delete one, and whatever a killed command left is found again witho
 
 from __future__ import annotations
 
+import re
 import time
+from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 from govcloud.errors import OutsideFailed, SiteUnreachable
 from govcloud.text import Text, make_printable
@@ -27,6 +29,28 @@ _SETTLED = ("available", "in-use")
 
 def build_storage_name(cloud: str, server: str, purpose: Purpose) -> str:
     return f"govcloud-{cloud}-{server}-{purpose}"
+
+
+def parse_storage_name(cloud: str, name: str | None) -> tuple[str, str] | None:
+    """Return the server and the purpose in the name of one of this cloud's volumes, snapshots or images."""
+    purposes = "|".join(get_args(Purpose))
+    # Another cloud's name may begin with ours, so the server's ID must follow at once.
+    found = re.fullmatch(f"(?:{SNAPSHOT_PREFIX})?govcloud-{cloud}-([0-9a-f-]{{36}})-({purposes})", name or "")
+    return (found[1], found[2]) if found else None
+
+
+def list_site_storage(api: SiteApi, cloud: str, collection: str) -> dict[tuple[str, str], list[Any]]:
+    """Return this cloud's `volumes`, `snapshots` or `images` at a site by server and purpose, from one listing."""
+    if collection == "images":
+        rows = list_collection(api, GLANCE, "/images", "images", {"owner": api.project_id, "visibility": "all"})
+        rows = [row for row in rows if row["owner"] == api.project_id]
+    else:
+        rows = list_collection(api, CINDER, f"/{collection}/detail", collection)
+    found = defaultdict(list)
+    for row in rows:
+        if key := parse_storage_name(cloud, row["name"]):
+            found[key].append(row)
+    return found
 
 
 def await_state(api: SiteApi, what: str, read: Callable[[], str], wanted: Collection[str], seconds: float) -> str:

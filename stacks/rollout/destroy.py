@@ -44,9 +44,11 @@ def destroy(
         plan = plan_destruction(workspace, options, backends)
         jobs = [StackJob(stack, job_stage(stack)) for stack in plan.stacks if not stack.error]
         if jobs:
-            _refuse_test_failovers(workspace, {stack.site for stack in plan.stacks if not stack.error}, backends)
+            sites = {stack.site for stack in plan.stacks if not stack.error}
+            _refuse_test_failovers(workspace, sites, backends)
             _confirm(plan, options, terminal)
             raise_if_interrupted(stop)
+            backends.release_copies(dict.fromkeys(sorted(sites)))
         board = ProgressBoard(expected_totals(plan, [job.plan for job in jobs]))
         building = StackApplier(workspace, plan, options, backends, board)
         with terminal.watch(board):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from threading import Event
@@ -73,6 +73,11 @@ class DeployBackends:
     requests: RequestCounter = _no_request_counts
     test_failovers: Callable[[str], Sequence[str]] = lambda _site: ()
     """A function that returns the test failovers that still have resources at a site. It raises GovcloudError."""
+    release_copies: Callable[[Mapping[str, Collection[str] | None]], None] = lambda _doomed: None
+    """A function that deletes the movers and snapshots that would block the deletion of resources.
+
+    It takes their IDs by site, or None for all of a site. It raises GovcloudError.
+    """
 
 
 def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackends, stop: Event) -> PlanReport:

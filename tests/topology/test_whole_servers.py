@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from commands.assess.tables import assess_tables
+from govcloud.text import NOTHING
 from inventories.derive import derive_inventory
 from inventories.hosts import build_host_registry
 from stacks.shards import plan_shards
@@ -28,7 +29,7 @@ from topology.addressing.ledger import load_address_plan
 from topology.assess.assessment import assess_cloud
 from topology.assess.summary import summarize_assessment
 from topology.derived.production_faults import list_uncut_applications
-from topology.derived.protection import list_protection
+from topology.derived.protection import ProtectionState, list_protection
 from topology.formats.assessment_report import AssessmentReport
 from topology.load import load_cloud
 from topology.review.context import ReviewContext
@@ -143,10 +144,8 @@ def test_only_a_test_boot_makes_copied_servers_protected(tmp_path: Path) -> None
     cloud = load_cloud(write_estate_town(tmp_path, stateless))
 
     assert [one.state for one in list_protection(cloud)] == ["unverified", "unprotected"]
-    assert [one.state for one in list_protection(cloud, {"health-registry", "health-archive"})] == [
-        "protected",
-        "unprotected",
-    ]
+    observed = dict.fromkeys(("health-registry", "health-archive"), (ProtectionState.PROTECTED, NOTHING, NOTHING))
+    assert [one.state for one in list_protection(cloud, observed)] == ["protected", "unprotected"]
 
 
 def test_existing_servers_change_no_other_stack_or_host(tmp_path: Path) -> None:

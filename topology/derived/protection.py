@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Container, Iterator
-from dataclasses import dataclass
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import cached_property
+from types import MappingProxyType
 from typing import Any
 
 from govcloud.text import NOTHING, Text
@@ -50,6 +51,9 @@ class ProtectionCause(StrEnum):
     """The servers are copied whole. Only a recent test boot, which the topology cannot show, makes them protected."""
 
 
+ObservedCopies = Mapping[str, tuple[ProtectionState, Text, Text]]
+"""The state, reason and fix that recovery points show, by the name of an application whose servers are copied."""
+_UNOBSERVED: ObservedCopies = MappingProxyType({})
 _RANKS = {state: rank for rank, state in enumerate(ProtectionState)}
 _LABELS = {
     ProtectionState.PROTECTED: Text("protected", "已保护"),
@@ -110,12 +114,9 @@ def assess_protection(cloud: Cloud, application: DeclaredApplication) -> Protect
     return _ProtectionResolver(cloud).resolve(application)
 
 
-def list_protection(cloud: Cloud, tested: Container[str] = ()) -> tuple[Protection, ...]:
-    """Return the disaster recovery protection state of every application, in file order.
-
-    `tested` names the applications whose servers all have a recovery point within the RPO and a recent test boot.
-    """
-    resolver = _ProtectionResolver(cloud, tested)
+def list_protection(cloud: Cloud, observed: ObservedCopies = _UNOBSERVED) -> tuple[Protection, ...]:
+    """Return the disaster recovery protection state of every application, in file order."""
+    resolver = _ProtectionResolver(cloud, observed)
     return tuple(resolver.resolve(application) for application in list_applications(cloud))
 
 
@@ -167,7 +168,7 @@ def _find_uncopied_disks(cloud: Cloud, application: DeclaredApplication) -> Prot
     return None
 
 
-def assess_own_protection(cloud: Cloud, application: DeclaredApplication, *, is_tested: bool = False) -> Protection:
+def assess_own_protection(cloud: Cloud, application: DeclaredApplication) -> Protection:
     """Return an application's disaster recovery protection, ignoring the applications that it depends on."""
     spec = application.spec
     if not spec.protect and (uncopied := _find_uncopied_disks(cloud, application)):
@@ -190,17 +191,11 @@ def assess_own_protection(cloud: Cloud, application: DeclaredApplication, *, is_
         return _describe_missing_history(application, bare)
     # Declared servers that keep no data on their disks are protected without their copies.
     if spec.protect and (spec.servers or spec.data not in {"none", "needs"}):
-        return _assess_copies(application, spec.protect.to, is_tested=is_tested)
+        return _assess_copies(application, spec.protect.to)
     return _assess_probe(application)
 
 
-def _assess_copies(application: DeclaredApplication, target: str, *, is_tested: bool) -> Protection:
-    if is_tested:
-        reason = Text(
-            f"its servers are copied to {target}, and a recent test boot passed",
-            f"其服务器整机复制到 {target}，且近期的启动测试已通过",
-        )
-        return Protection(application, ProtectionState.PROTECTED, ProtectionCause.COPIED, reason)
+def _assess_copies(application: DeclaredApplication, target: str) -> Protection:
     reason = Text(
         f"its servers are copied to {target}, but only current recovery points and a recent test boot prove that",
         f"其服务器整机复制到 {target}，但须有最新的恢复点和近期的启动测试才能证实",
@@ -255,8 +250,8 @@ def _assess_probe(application: DeclaredApplication) -> Protection:
 class _ProtectionResolver:
     """Computes each application's disaster recovery protection, including its direct and indirect dependencies."""
 
-    def __init__(self, cloud: Cloud, tested: Container[str] = ()) -> None:
-        self._cloud, self._tested = cloud, tested
+    def __init__(self, cloud: Cloud, observed: ObservedCopies = _UNOBSERVED) -> None:
+        self._cloud, self._observed = cloud, observed
         self._own: dict[str, Protection] = {}
 
     def resolve(self, application: DeclaredApplication) -> Protection:
@@ -271,8 +266,11 @@ class _ProtectionResolver:
 
     def _assess_own(self, application: DeclaredApplication) -> Protection:
         if application.name not in self._own:
-            is_tested = application.name in self._tested
-            self._own[application.name] = assess_own_protection(self._cloud, application, is_tested=is_tested)
+            own = assess_own_protection(self._cloud, application)
+            if own.cause is ProtectionCause.COPIED and application.name in self._observed:
+                state, reason, fix = self._observed[application.name]
+                own = replace(own, state=state, reason=reason, fix=fix)
+            self._own[application.name] = own
         return self._own[application.name]
 
     def _list_needed(self, application: DeclaredApplication) -> Iterator[DeclaredApplication]:
