@@ -18,7 +18,17 @@ from inventories.protected_servers import ProtectedServer
 from operations.protection import rbd
 from operations.protection.movers import Mover, MoverFleet
 from playbooks.controller.calls import ProgressCallback
-from playbooks.host.disks.calls import ApplyDiff, Copied, Disk, Lease, ReceiveDisk, RequireLease, SendDisk, Tls
+from playbooks.host.disks.calls import (
+    LINK_FAILED,
+    ApplyDiff,
+    Copied,
+    Disk,
+    Lease,
+    ReceiveDisk,
+    RequireLease,
+    SendDisk,
+    Tls,
+)
 from stacks.isolated_network.api import CINDER, NOVA, SiteApi
 from stacks.recovery_points.capture import capture_disks
 from stacks.recovery_points.catalogue import (
@@ -44,6 +54,7 @@ from stacks.recovery_points.storage import (
 )
 
 GIB = 1 << 30
+ECHO_S = 2.0
 MAX_IDLE_ATTACHMENTS = 12
 """Warm volumes stay attached, which saves seconds in each run, while their mover has no more volumes than this."""
 DEVICE, HOLDS, PAUSING = "device", "holds", "pausing"
@@ -76,9 +87,11 @@ def scan_disk(
         with source.hosts.start(source.name, order, show) as sending:
             ends, results = BackgroundCalls({"target": receiving.resume, "source": sending.wait}), {}
             while finished := ends.take_next(None):
-                if isinstance(finished[1], Exception):
-                    raise finished[1]
-                results[finished[0]] = finished[1]
+                if isinstance(result := finished[1], Exception):
+                    # A broken link often only echoes the other end's failure, which names the cause.
+                    other = ends.take_next(ECHO_S) if getattr(result, "cause", "") == LINK_FAILED else None
+                    raise other[1] if other and isinstance(other[1], Exception) else result
+                results[finished[0]] = result
     if results["source"].digest != results["target"].digest:
         raise OutsideFailed(
             Text("the copy differs from the disk that was read", "副本与所读取的磁盘不一致"),
