@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from socketserver import StreamRequestHandler, TCPServer
 from threading import Thread
 from typing import Any
@@ -22,6 +23,7 @@ from health.probes.step_http import HttpTarget
 from health.probes.step_sender import SSH_ALLOWANCE_S
 from health.probes.trial import ProbeTrial
 from health.verdicts import Verdict
+from operations.isolated_failover.hosts import call_concurrently
 from operations.protection.movers import MoverFleet, find_external_network, resolve_reference
 from playbooks.controller.calls import CallFailed
 from playbooks.controller.connections import CALL_TIMEOUT_S, HostConnections
@@ -174,7 +176,9 @@ def open_prober(fleet: MoverFleet, builder: ServerBuilder, sandbox: Sandbox) -> 
     }
     server = api.send(NOVA, "POST", "/servers", {"server": fields})["server"]["id"]
     await_server(api, server, PROBER)
-    with closing(fleet.log_in(api.site, PROBER, server, address)[0]) as hosts:
+    # In another thread, so that Ctrl-C need not wait for the boot.
+    hosts, _ = call_concurrently({PROBER: partial(fleet.log_in, api.site, PROBER, server, address)})[PROBER]
+    with closing(hosts):
         # The test's ports are attached only now, because cloud-init would take a default route from them.
         for inner in sandbox.prober_ports.values():
             api.send(NOVA, "POST", f"/servers/{server}/os-interface", {"interfaceAttachment": {"port_id": inner["id"]}})
