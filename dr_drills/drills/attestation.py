@@ -26,8 +26,11 @@ from govcloud.errors import GateRefused, InputInvalid
 from govcloud.text import Text
 from govcloud.times import format_time
 from playbooks.controller.deployed_cloud import DeployedCloud
+from topology.derived.whole_servers import list_protected_applications
 
 ATTESTATION_STATEMENT = "govcloud: the databases of this site are off, and stay off until it is taken back; I saw it"
+SERVERS_STATEMENT = "govcloud: the databases and protected servers of this site are off, and stay off; I saw it"
+"""What is signed instead for a site with servers that are copied whole."""
 VALIDITY_PERIOD = timedelta(hours=1)
 """How long a signed power-off attestation is accepted. It expires because the site's power can return at any time."""
 
@@ -56,7 +59,7 @@ class PowerOffAttestation:
             moment = datetime.fromisoformat(found.signed_at)
         except (TypeError, AttributeError) as error:
             raise ValueError("missing or unexpected fields") from error
-        if found.text != text or found.what != ATTESTATION_STATEMENT or moment.tzinfo is None:
+        if found.text != text or found.what not in {ATTESTATION_STATEMENT, SERVERS_STATEMENT} or moment.tzinfo is None:
             raise ValueError("not in the canonical format")
         return found
 
@@ -65,8 +68,10 @@ def sign_attestation(deployed: DeployedCloud, site: str, who: str, key: Path, to
     """Sign an attestation that a site's databases are off and return its file. Raises WrongUsage, InputInvalid."""
     cloud = deployed.cloud
     require_known_site(cloud, site, cloud.name)
+    has_servers = any(site in one.sources for one in list_protected_applications(cloud))
+    what, now = SERVERS_STATEMENT if has_servers else ATTESTATION_STATEMENT, datetime.now(UTC)
     attestation = PowerOffAttestation(
-        cloud.name, site, who, datetime.now(UTC).isoformat(timespec="seconds"), secrets.token_hex(16)
+        cloud.name, site, who, now.isoformat(timespec="seconds"), secrets.token_hex(16), what
     )
     name = f"{cloud.name}-{site}-{who}.off"
     file = to / name if to and to.is_dir() else to or Path(name)

@@ -10,12 +10,13 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import Any
 
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed
+from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, SiteUnreachable
 from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
 from inventories.certificates import create_ca, issue_certificate
 from inventories.protected_servers import ProtectedServer
 from operations.protection import rbd
+from operations.protection.failover_journal import fence_returned_source
 from operations.protection.movers import Mover, MoverFleet
 from playbooks.controller.calls import ProgressCallback
 from playbooks.host.disks.calls import (
@@ -43,6 +44,7 @@ from stacks.recovery_points.catalogue import (
     start_point_snapshots,
 )
 from stacks.recovery_points.description import SourceDisk, describe_server, find_server, refuse_server
+from stacks.recovery_points.failover_site import RETURNED, find_failover
 from stacks.recovery_points.pause import resume_server
 from stacks.recovery_points.storage import (
     OwnStorage,
@@ -102,9 +104,14 @@ def scan_disk(
     return results["target"]
 
 
-def require_not_failed_over(server: ProtectedServer, points: Sequence[RecoveryPoint]) -> None:
-    """A source that returns after a failover is out of date, and its copies must not push out the real history."""
-    if any("failed_over" in point.notes for point in points):
+def require_not_failed_over(fleet: MoverFleet, server: ProtectedServer, points: Sequence[RecoveryPoint]) -> None:
+    """A source that returns after a failover is out of date, and its copies must not push out the real history.
+
+    It is fenced at once, because it must not run beside its copy.
+    """
+    if (failover := find_failover(points)) and failover.phase != RETURNED:
+        with suppress(SiteUnreachable):
+            fence_returned_source(fleet, server, failover.point)
         raise GateRefused(
             Text(f"the server has failed over to {server.target}", f"该服务器已切换到 {server.target}"),
             code="server-failed-over",
@@ -135,7 +142,7 @@ def replicate_server(
         stored = open_points(mover.api, fleet.cloud.name, server.id)
         snapshots = stored.list_snapshots()
         points = parse_points(snapshots)
-        require_not_failed_over(server, points)
+        require_not_failed_over(fleet, server, points)
         if not is_due(points):
             return None
         remove_unfinished(mover.api, snapshots)

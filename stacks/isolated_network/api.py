@@ -39,11 +39,15 @@ class SiteApi(Protocol):
 
 
 class OpenStackSiteApi:
-    """Implements SiteApi with a clouds.yaml entry. Raises GovcloudError if the site is unreachable."""
+    """Implements SiteApi with a clouds.yaml entry. Raises GovcloudError if the site is unreachable.
 
-    def __init__(self, site: str, entry: str, timeout_s: float) -> None:
+    `project` is the ID of a project to work in instead of the entry's. The account needs a role there.
+    """
+
+    def __init__(self, site: str, entry: str, timeout_s: float, project: str = "") -> None:
         self.site = site
-        self._connection = self._call(lambda: connect(entry, max(timeout_s, MIN_TIMEOUT_S)))
+        own = self._call(lambda: connect(entry, max(timeout_s, MIN_TIMEOUT_S)))
+        self._connection = self._call(lambda: own.connect_as(project_id=project)) if project else own
 
     @property
     def project_id(self) -> str:
@@ -79,8 +83,8 @@ class OpenStackSiteApi:
         return result
 
 
-def connect_to_site(cloud: Cloud, site: str) -> SiteApi:
-    return OpenStackSiteApi(site, cloud.sites[site].openstack, cloud.sites[site].limits.api)
+def connect_to_site(cloud: Cloud, site: str, project: str = "") -> SiteApi:
+    return OpenStackSiteApi(site, cloud.sites[site].openstack, cloud.sites[site].limits.api, project)
 
 
 def list_collection(api: SiteApi, service: str, path: str, key: str, query: Query | None = None) -> list[Any]:

@@ -12,6 +12,7 @@ from operations.protection import rbd
 from operations.protection.verify import verify_server
 from stacks.recovery_points.catalogue import find_point, write_note
 from stacks.recovery_points.description import REPLACED_BY
+from stacks.recovery_points.fencing import LOCK_REASON
 from tests.operations.protection.two_sites import BLOCK, Killed, TwoSites
 from tests.stacks.recovery_points.fake_site import GIB, TENANT, refuse
 
@@ -186,7 +187,10 @@ def test_second_controller_and_returned_source_make_no_point(sites: TwoSites) ->
     with sites.fleet.use("remote", "health") as mover, mover.hold_lease("copy", sites.server.id):
         assert read_error(sites) == "server-copy-busy"
 
-    write_note(sites.remote, sites.list_points()[0], "failed_over", "started")
+    write_note(sites.remote, sites.list_points()[0], "failed_over", "running")
+    sites.guest.update({"status": "SHUTOFF", "locked": True, "locked_reason": LOCK_REASON})
+    for port in sites.east.rows["ports"].values():
+        port["admin_state_up"] = False
 
     assert read_error(sites) == "server-failed-over"
     assert len(sites.list_points()) == 1

@@ -1,0 +1,160 @@
+from __future__ import annotations
+
+import random
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from dr_drills.evidence.journal.file import read_events
+from govcloud.errors import GateRefused
+from operations.protection import failback
+from operations.protection.failover_journal import fence_returned_source
+from operations.protection.failover_plan import ServerState
+from stacks.recovery_points.description import find_server
+from stacks.recovery_points.failover_site import FailoverSite
+from tests.operations.protection.moving_town import GUESTS, NOTHING_LOST, PROJECT, KilledError, MovingTown
+from tests.stacks.recovery_points.fake_site import GIB, refuse
+
+SHARED = ("servers", "networks", "subnets", "routers", "ports", "security_groups", "floatingips")
+
+
+def move_away(folder: Path, monkeypatch: pytest.MonkeyPatch) -> MovingTown:
+    (town := MovingTown(folder, monkeypatch)).copy()
+    town.fail_over(town.plan(is_move=True))
+    return town
+
+
+@pytest.fixture
+def town(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> MovingTown:
+    return move_away(tmp_path, monkeypatch)
+
+
+def assert_back(town: MovingTown) -> None:
+    town.assert_serves(town.east)
+    assert town.count_lost_writes() == NOTHING_LOST
+    for name, old in town.original.items():
+        ((_, successor),) = town.list_running(name)
+        assert find_server(town.east, GUESTS[name], PROJECT) == successor
+        assert (old["status"], old["locked"], successor["metadata"]["owner"]) == ("SHUTOFF", True, "clinic")
+        assert town.list_points(name)[-1].manifest.server.id == successor["id"]
+        assert not any(point.notes for point in town.list_points(name))
+    (floating,) = town.east.rows["floatingips"].values()
+    assert floating["port_id"] == town.east.list_ports(successor["id"])[0]["id"]
+    assert [len(town.west.rows[name]) for name in (*SHARED, "volumes")] == [1, 1, 0, 1, 1, 0, 0, 3]
+    assert not town.east.list_own("volumes", "snapshots")
+
+
+def test_two_round_trips_lose_nothing_and_keep_the_old_disks(town: MovingTown) -> None:
+    old_disks = [town.read_disks(town.east, server) for server in town.original.values()]
+    assert town.count_lost_writes() == NOTHING_LOST
+
+    assert [(route.cidr, route.site) for route in town.fail_back().routes] == [("192.168.7.0/24", "east")]
+    assert_back(town)
+    town.fail_over(town.plan(is_move=True))
+    town.assert_serves(town.west)
+    town.fail_back()
+
+    assert_back(town)
+    assert [town.read_disks(town.east, server) for server in town.original.values()] == old_disks
+
+
+@pytest.mark.slow
+@pytest.mark.extended
+def test_real_movers_send_back_only_the_differences(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    town = MovingTown(tmp_path, monkeypatch, has_real_movers=True)
+    for volume in town.east.rows["volumes"]:
+        town.east.locate(volume).write_bytes(bytes(8) + random.Random(volume).randbytes(GIB - 8))
+    town.copy()
+    town.fail_over(town.plan(is_move=True))
+
+    events = read_events(town.fail_back().journal)
+
+    assert_back(town)
+    sent = [event.data["sent_bytes"] for event in events if "sent_bytes" in event.data]
+    assert len(sent) == 4
+    assert 0 < max(sent) < GIB
+
+
+@pytest.mark.parametrize("obstacle", ["role", "quota", "port", "declared"])
+def test_obstacle_is_found_before_anything_changes(
+    town: MovingTown, monkeypatch: pytest.MonkeyPatch, obstacle: str
+) -> None:
+    def refuse_login(*_: object) -> None:
+        raise refuse(401, "no role")
+
+    server, target = town.servers[0], FailoverSite(town.west, "oldtown")
+    if obstacle == "role":
+        monkeypatch.setattr(failback, "connect_to_site", refuse_login)
+    elif obstacle == "quota":
+        town.east.max_instances = 2
+    elif obstacle == "port":
+        town.east.list_ports(server.id)[0]["device_id"] = "other"
+    else:
+        spec = server.application.spec.model_copy(update={"servers": ()})
+        server = replace(server, application=replace(server.application, spec=spec))
+    town.changes_left = 0
+
+    with pytest.raises(GateRefused) as raised:
+        failback.ServerReturn(
+            town.fleet, ServerState(server, target.read_points(server.id), target.list_copies()[server.id])
+        )
+
+    assert raised.value.code == "failback-not-possible"
+
+
+def test_old_servers_start_again_only_after_the_copies_volumes_are_deleted(town: MovingTown) -> None:
+    target = FailoverSite(town.west, "oldtown")
+    town.original["db"]["locked"] = False  # as after a power cut, during which nothing could lock it
+    for copy in target.list_copies().values():
+        town.west.send("compute", "DELETE", f"/servers/{copy['id']}")
+    with pytest.raises(GateRefused):
+        town.fail_back()
+    for volume in (volume for server in GUESTS.values() for volume in target.list_volumes(server)):
+        town.west.send("block_storage", "DELETE", f"/volumes/{volume}")
+
+    town.fail_back()
+
+    town.assert_serves(town.east)
+    assert [town.list_running(name)[0][1] for name in GUESTS] == [*town.original.values()]
+    assert (town.plan().starts, town.plan().unfinished) == ([], {})
+
+
+@pytest.mark.parametrize("has_new_point", [False, True])
+def test_site_loss_during_a_failback_recovers_the_newest_data(
+    town: MovingTown, monkeypatch: pytest.MonkeyPatch, *, has_new_point: bool
+) -> None:
+    copies = {*town.west.rows["servers"]}
+    monkeypatch.setattr(failback, "make_point", Mock(side_effect=KilledError))
+    with pytest.raises(KilledError):
+        town.fail_back()
+    assert {*town.plan().unfinished.values()} == {"failback"}
+    if has_new_point:
+        town.copy()
+    town.lose_source()
+
+    town.fail_over(plan := town.plan())
+
+    town.assert_serves(town.west)
+    assert plan.needs_second_person
+    assert copies.issuperset(town.west.rows["servers"]) is not has_new_point
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stride", [13, pytest.param(1, marks=pytest.mark.extended)])
+def test_killed_failback_is_finished_by_the_next(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stride: int) -> None:
+    for changes in count(0, stride):
+        town = move_away(tmp_path, monkeypatch)
+        with town.kill_after(changes) as outcome:
+            town.fail_back()
+        if not outcome.was_killed:
+            break
+        for state in (state for state in town.plan().survey.states.values() if state.failover):
+            assert not fence_returned_source(town.fleet, state.server, state.failover.point)
+
+        town.fail_back()
+
+        assert_back(town)
+    assert changes > 50
