@@ -72,10 +72,6 @@ def _clean(name: str | None) -> str:
     return INVISIBLE_CHARACTERS.sub(" ", make_printable(name or "", 200)).strip()
 
 
-def _is_marked(raw: Mapping[str, Any]) -> bool:
-    return bool(parse_owner(raw.get("description") or ""))
-
-
 def _incomplete_error(en: str, zh: str) -> OutsideFailed:
     return OutsideFailed(Text(en, zh), code="site-listing-incomplete")
 
@@ -95,7 +91,8 @@ class _SiteLister:
             return pages[-1]
 
         for raw in list_all_pages(get_page, "projects"):
-            yield raw["id"], e.FoundProject(name=_clean(raw["name"]), managed=_is_marked(raw) or MARK in raw["tags"])
+            managed = MARK in raw["tags"] or bool(parse_owner(raw.get("description") or ""))
+            yield raw["id"], e.FoundProject(name=_clean(raw["name"]), managed=managed)
         if pages[-1].get("truncated"):
             raise _incomplete_error(
                 "Keystone truncated the list at its list_limit", "Keystone 按 list_limit 截断了列表"
@@ -175,9 +172,10 @@ class _SiteLister:
 
     def _list_neutron(self, key: str, *fields: str, **filters: str) -> Iterator[Any]:
         query = {"fields": ["id", "tenant_id", "description", *fields], **filters}
-        return (raw for raw in self.apis.list_all("network", f"/{key}", key, query) if not _is_marked(raw))
+        listed = self.apis.list_all("network", f"/{key}", key, query)
+        return (raw for raw in listed if not self._is_own(raw["tenant_id"], raw))
 
     def _is_own(self, project: str, raw: Mapping[str, Any]) -> bool:
-        """Return whether govcloud made a server or volume in the account's own project, such as a mover."""
-        labels = (raw["name"] or "", raw.get("description") or "", *(raw.get("metadata") or ()))
+        """Return whether govcloud made a resource in the account's own project, such as a mover or a test's network."""
+        labels = (raw.get("name") or "", raw.get("description") or "", *(raw.get("metadata") or ()))
         return project == self.own_project and any(label.startswith(MARK) for label in labels)

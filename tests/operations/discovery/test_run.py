@@ -121,6 +121,8 @@ def test_resources_of_govcloud_are_left_out(east: SimulatedSite, health: str, pa
     east.add("projects", id=PROJECT, name="operators", tags=[])
     east.add_server(PROJECT, "mover", metadata={"govcloud_service": "mover"})
     east.add_server(PROJECT, "bastion")
+    for mark in ("govcloud city.east.foundation", "govcloud-test-failover city test-boot-1"):
+        east.add("subnets", tenant_id=PROJECT, network_id="n", cidr="10.1.0.0/24", description=mark)
     east.add_server(health, "govcloud-lookalike", metadata={"govcloud_service": "mover"})
 
     govcloud("discover", *SITES)
