@@ -15,9 +15,12 @@ from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from govcloud.polling import poll
 from lab.down import tear_down_lab
 from tests.lab.serve.deployed_city import DEPLOY_SECONDS, DeployedCity, require_lab
+from tests.lab.single_site import LAB
 from tests.lab.whole_servers.guest_disk import ensure_guest_disk
 
 TOWN = Path(__file__).with_name("town.yaml")
@@ -33,6 +36,8 @@ PROBE = {
     "timeout": "20s",
 }
 VOLATILE_FIELDS = frozenset({"updated", "updated_at", "revision_number"})
+LAB_MARKS = [*LAB, pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK60Warning")]
+"""The marks of a test that uses the estate. The SDK warns of what its own functions still do."""
 Connection = Any
 
 
@@ -119,7 +124,7 @@ class Estate:
             (cloud.block_storage, "/volumes/detail", "volumes"),
             (cloud.block_storage, "/snapshots/detail", "snapshots"),
             (cloud.image, f"/images?owner={self.project}", "images"),
-            (cloud.identity, f"/projects?name={DEPARTMENT}", "projects"),
+            (self.city.connect(SOURCE).identity, f"/projects?name={DEPARTMENT}", "projects"),
         ]
         found = {}
         for service, path, kind in listings:

@@ -20,6 +20,7 @@ from lab.hosts.lookup import find_machine
 from lab.up import load_sites
 from tests.lab.whole_servers.estate import (
     CIDR,
+    LAB_MARKS,
     SOURCE,
     TIMEOUT_S,
     Connection,
@@ -30,9 +31,7 @@ from tests.lab.whole_servers.estate import (
     open_estate,
 )
 
-pytestmark = [pytest.mark.lab, pytest.mark.extended, pytest.mark.timeout(1800)]
-
-COPY_ADDRESS = "10.207.0.200"
+pytestmark = [*LAB_MARKS, pytest.mark.extended, pytest.mark.timeout(1800)]
 
 
 @pytest.fixture(scope="module")
@@ -44,6 +43,17 @@ def estate() -> Iterator[Estate]:
 @pytest.fixture(scope="module")
 def cloud(estate: Estate) -> Connection:
     return estate.connect()
+
+
+@pytest.fixture(scope="module")
+def guest(estate: Estate, cloud: Connection) -> Iterator[Guest]:
+    """Another guest like the estate's registry, which these tests may stop and freeze."""
+    volumes = [create_volume(cloud, "copy", image_id=estate.image), create_volume(cloud, "copy")]
+    with boot_copy(cloud, volumes, **describe_routed_port(estate, cloud)) as booted:
+        booted.wait_until_ready()
+        yield booted
+    for volume in volumes:
+        cloud.delete_volume(volume)
 
 
 @pytest.fixture
@@ -98,7 +108,7 @@ def boot_copy(cloud: Connection, volumes: list[str], **port_fields: object) -> I
 
 def describe_routed_port(estate: Estate, cloud: Connection) -> dict[str, object]:
     groups = cloud.network.get_port(estate.registry.port).security_group_ids
-    return {"network_id": estate.network, "fixed_ips": [{"ip_address": COPY_ADDRESS}], "security_group_ids": groups}
+    return {"network_id": estate.network, "security_group_ids": groups}
 
 
 @contextmanager
@@ -118,10 +128,9 @@ def keep_writing(guest: Guest) -> Iterator[None]:
         writer.result()
 
 
-def test_guest_keeps_its_ledger_over_a_power_cycle(estate: Estate, cloud: Connection) -> None:
+def test_guest_keeps_its_ledger_over_a_power_cycle(estate: Estate, cloud: Connection, guest: Guest) -> None:
     """While it is off, its port is detached and attached again, as by a fence and a failback."""
-    guest, before = estate.registry, estate.describe_resources()
-    assert not cloud.compute.get_server(guest.id).image["id"]
+    before = estate.describe_resources()
     guest.append("before-the-stop")
     ledger, stops = guest.read_ledger(), read_console(cloud, guest.id).count("shut down cleanly")
     assert estate.describe_resources() == before
@@ -140,22 +149,24 @@ def test_guest_keeps_its_ledger_over_a_power_cycle(estate: Estate, cloud: Connec
     assert ledger[-1] == "before-the-stop"
 
 
-def test_paused_guest_survives_its_sites_power_loss(estate: Estate, cloud: Connection) -> None:
-    guest, city = estate.registry, estate.city
+def test_paused_guest_survives_its_sites_power_loss(estate: Estate, cloud: Connection, guest: Guest) -> None:
+    city = estate.city
     guest.append("before-the-power-loss")
     cloud.compute.pause_server(guest.id)
     wait_for_server(cloud, guest.id, "PAUSED")
 
     city.govcloud.run("lab", "power", "off", city.path, "--site", SOURCE)
     city.govcloud.run("lab", "power", "on", city.path, "--site", SOURCE)
-    cloud.compute.reboot_server(guest.id, "HARD")
-    guest.wait_until_ready()
+    for one in filter(None, (guest, estate.registry, estate.archive)):
+        cloud.compute.reboot_server(one.id, "HARD")
+        one.wait_until_ready()
 
     assert guest.read_ledger()[-1] == "before-the-power-loss"
 
 
-def test_quiesced_snapshots_of_a_writing_guest_agree(estate: Estate, cloud: Connection, cleanup: ExitStack) -> None:
-    guest = estate.registry
+def test_quiesced_snapshots_of_a_writing_guest_agree(
+    estate: Estate, cloud: Connection, guest: Guest, cleanup: ExitStack
+) -> None:
     number = guest.append("before-the-snapshots")
     with keep_writing(guest):
         image = cloud.compute.create_server_image(guest.id, "quiesced")
@@ -171,9 +182,10 @@ def test_quiesced_snapshots_of_a_writing_guest_agree(estate: Estate, cloud: Conn
         assert copy.read_ledger()[number - 1] == "before-the-snapshots"
 
 
-def test_snapshots_of_different_moments_are_not_ready(estate: Estate, cloud: Connection, cleanup: ExitStack) -> None:
+def test_snapshots_of_different_moments_are_not_ready(
+    estate: Estate, cloud: Connection, guest: Guest, cleanup: ExitStack
+) -> None:
     """The control for every test that relies on the guest's readiness."""
-    guest = estate.registry
     data = restore_snapshot(cloud, cleanup, snapshot_volume(cloud, guest.volumes[1]))
     guest.append("between-the-snapshots")
     root = restore_snapshot(cloud, cleanup, snapshot_volume(cloud, guest.volumes[0]))
@@ -184,9 +196,8 @@ def test_snapshots_of_different_moments_are_not_ready(estate: Estate, cloud: Con
 
 @pytest.mark.parametrize("has_dhcp", [True, False])
 def test_copy_on_an_unrouted_subnet_leaves_its_source_reachable(
-    estate: Estate, cloud: Connection, cleanup: ExitStack, *, has_dhcp: bool
+    estate: Estate, cloud: Connection, guest: Guest, cleanup: ExitStack, *, has_dhcp: bool
 ) -> None:
-    guest = estate.registry
     network = cloud.network.create_network(name="unrouted")
     cleanup.callback(cloud.network.delete_network, network)
     cloud.network.create_subnet(network_id=network.id, ip_version=4, cidr=CIDR, gateway_ip=None, enable_dhcp=has_dhcp)
@@ -195,6 +206,7 @@ def test_copy_on_an_unrouted_subnet_leaves_its_source_reachable(
     volumes = [restore_snapshot(cloud, cleanup, snapshot_volume(cloud, volume)) for volume in guest.volumes]
     assert find_machine(load_sites(estate.city.cloud, estate.city.layout), guest.id).is_paused()
     cloud.compute.unpause_server(guest.id)
+    wait_for_server(cloud, guest.id, "ACTIVE")
     guest.append("after-the-snapshots")
     same = {"mac_address": cloud.network.get_port(guest.port).mac_address, "fixed_ips": [{"ip_address": guest.address}]}
 
@@ -206,7 +218,6 @@ def test_copy_on_an_unrouted_subnet_leaves_its_source_reachable(
 def test_image_of_a_paused_guest_has_its_ledger(estate: Estate, cloud: Connection, cleanup: ExitStack) -> None:
     guest = estate.archive
     assert guest
-    guest.wait_until_ready()
     guest.append("before-the-image")
     cloud.compute.pause_server(guest.id)
     wait_for_server(cloud, guest.id, "PAUSED")
