@@ -175,11 +175,22 @@ def _describe_ports(api: SiteApi, row: Any) -> tuple[tuple[SourcePort, ...], dic
     return (
         described,
         {one["id"]: _pick(one, *_SUBNET_FIELDS, *_IPV6_FIELDS) | _pick(one, "allocation_pools") for one in subnets},
-        {
-            group["id"]: [_pick(rule, *_RULE_FIELDS, "remote_group_id") for rule in group["security_group_rules"]]
-            for group in groups
-        },
+        {group["id"]: _describe_rules(api, group) for group in groups},
     )
+
+
+def _describe_rules(api: SiteApi, group: Any) -> list[dict[str, Any]]:
+    """Return a group's rules. One for an address group becomes one for each address, or it would admit everyone."""
+    rules = []
+    for rule in group["security_group_rules"]:
+        fields = _pick(rule, *_RULE_FIELDS, "remote_group_id")
+        if peers := rule.get("remote_address_group_id"):
+            addresses = api.send(NEUTRON, "GET", f"/address-groups/{peers}")["address_group"]["addresses"]
+            matching = (one for one in addresses if (":" in one) == (rule["ethertype"] == "IPv6"))
+            rules += [fields | {"remote_ip_prefix": one} for one in matching]
+        else:
+            rules.append(fields)
+    return rules
 
 
 def _pick(row: Mapping[str, Any], *fields: str) -> dict[str, Any]:
