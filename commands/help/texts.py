@@ -183,7 +183,10 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         (f"govcloud drift {_EXAMPLE}",),
     ),
     "destroy": CommandHelp(
-        Text("Delete all resources that were deployed for this cloud.", "删除为该云部署的全部资源。"),
+        Text(
+            "Delete all resources that were deployed for this cloud. Existing servers and recovery points stay.",
+            "删除为该云部署的全部资源；已有服务器和恢复点会保留。",
+        ),
         (f"govcloud destroy {_EXAMPLE}", f"govcloud destroy {_EXAMPLE} --site changle --yes"),
     ),
     "inventory": CommandHelp(
@@ -206,9 +209,9 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "timers": CommandHelp(
         Text(
-            "Write the systemd timers for certificates, restore tests, readiness, drills and usage. "
+            "Write the systemd units for certificates, restore tests, readiness, drills, server copies and usage. "
             "Usage is recorded if the topology has `billing`, or with --every.",
-            "生成证书续期、恢复测试、就绪检查、演练与用量采集的 systemd 定时器。"
+            "生成证书续期、恢复测试、就绪检查、演练、整机复制与用量采集的 systemd 单元。"
             "拓扑含 `billing` 或指定 --every 时才采集用量。",
         ),
         (f"govcloud timers {_EXAMPLE}", f"govcloud timers {_EXAMPLE} --schedule 'Tue 03:00' --output units"),

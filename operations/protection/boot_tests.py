@@ -33,14 +33,22 @@ from operations.isolated_failover.isolation import require_no_defects
 from operations.isolated_failover.record import IsolatedRunRecord, to_stored_message, upload_test_records
 from operations.isolated_failover.removal import LeftoverRemover
 from operations.isolated_failover.run import RunAborter, acquire_site_lease, hold_lease, run_and_remove
-from operations.protection.movers import MoverFleet, resolve_reference
+from operations.protection.movers import MoverFleet
 from operations.protection.prober import Judgement, Prober, open_prober
 from operations.protection.verify import build_no_point_error
 from stacks.isolated_network.api import NOVA, SiteApi
 from stacks.isolated_network.quota import DEFAULT_EGRESS_RULES, require_free_quota
 from stacks.isolated_network.spec import BOOT_TEST_PREFIX, IsolatedRunSpec
 from stacks.recovery_points.boot import ServerBuilder, choose_flavor
-from stacks.recovery_points.catalogue import RecoveryPoint, find_point, list_points, open_points, write_note
+from stacks.recovery_points.catalogue import (
+    RecoveryPoint,
+    find_failed_test,
+    find_point,
+    list_points,
+    open_points,
+    write_note,
+)
+from stacks.recovery_points.movers import resolve_reference
 from stacks.recovery_points.sandbox import Sandbox
 from stacks.recovery_points.storage import TIMEOUT_S_PER_GB
 from topology.derived.applications import ResolvedNeed
@@ -63,12 +71,13 @@ NOT_TESTED = (
 
 
 def is_test_due(servers: Sequence[ProtectedServer], points: Mapping[str, Sequence[RecoveryPoint]]) -> bool:
-    """Return whether one of the servers has had no pass in the last half of its test interval."""
+    """Return whether one of the servers has failed its test, or had no pass in the last half of its test interval."""
 
     def has_recent_pass(server: ProtectedServer) -> bool:
         passes = (one.notes["tested"].at for one in points.get(server.id, ()) if one.get_result("tested") == "pass")
         ages = ((datetime.now(UTC) - at).total_seconds() for at in passes)
-        return any(abs(age_s) < server.application.test_interval_s / 2 for age_s in ages)
+        is_recent = any(abs(age_s) < server.application.test_interval_s / 2 for age_s in ages)
+        return is_recent and not find_failed_test(points.get(server.id, ()))
 
     return not all(map(has_recent_pass, servers))
 
@@ -203,7 +212,7 @@ class BootTest:
         with ExitStack() as stack:
             stack.enter_context(hold_lease(api, spec, acquire_site_lease(api, spec), partial(aborter.abort, overdue)))
             for point in self.points.values():
-                if point.get_result("tested") != "pass":  # either note keeps the point from being pruned meanwhile
+                if point.get_result("tested") not in {"pass", "fail"}:  # a note keeps it from being pruned meanwhile
                     write_note(api, point, "tested", "unknown")
             with record.record_phase("build"):
                 self.sandbox.build()
@@ -237,7 +246,10 @@ class BootTest:
             outcome.time_to_service_s = (datetime.now(UTC) - result.began).total_seconds()
         record.save(EventKind.MEASURED, outcome.name)
         for one in booted:
-            write_note(self.api, self.points[one.server], "tested", outcome.verdict)
+            point = self.points[one.server]
+            # An inconclusive test must not erase a failure, because an older pass would then count again.
+            if (outcome.verdict, point.get_result("tested")) != ("unknown", "fail"):
+                write_note(self.api, point, "tested", outcome.verdict)
 
     def _boot_servers(
         self,

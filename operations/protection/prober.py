@@ -24,7 +24,7 @@ from health.probes.step_sender import SSH_ALLOWANCE_S
 from health.probes.trial import ProbeTrial
 from health.verdicts import Verdict
 from operations.isolated_failover.hosts import call_concurrently
-from operations.protection.movers import MoverFleet, find_external_network, resolve_reference
+from operations.protection.movers import MoverFleet, find_external_network
 from playbooks.controller.calls import CallFailed
 from playbooks.controller.connections import CALL_TIMEOUT_S, HostConnections
 from playbooks.host.prober import NIC_TIMEOUT_S, NO_CONNECTION, AwaitGuest, Exchange, GuestAddress, JoinNetwork
@@ -32,6 +32,7 @@ from stacks.isolated_network.api import NEUTRON, NOVA
 from stacks.isolated_network.spec import SSH_PORT
 from stacks.recovery_points.boot import ServerBuilder, await_server
 from stacks.recovery_points.description import ServerDescription
+from stacks.recovery_points.movers import resolve_reference
 from stacks.recovery_points.sandbox import Sandbox
 from topology.model.applications import Application
 

@@ -41,7 +41,7 @@ def require_free_quota(api: SiteApi, needed: Mapping[str, int]) -> None:
     """Raise GateRefused, naming each limit that is too low, if the project lacks the quota for a test failover."""
     short = {
         name: (needed[name], max(0, limit - used), used + needed[name])
-        for name, limit, used in _read_quota(api, with_volumes=bool(needed["volumes"]))
+        for name, limit, used in read_quota(api, with_volumes=bool(needed["volumes"]))
         if needed.get(name) and 0 <= limit < used + needed[name]
     }
     if not short:
@@ -58,7 +58,7 @@ def require_free_quota(api: SiteApi, needed: Mapping[str, int]) -> None:
     )
 
 
-def _read_quota(api: SiteApi, *, with_volumes: bool) -> Iterator[tuple[str, int, int]]:
+def read_quota(api: SiteApi, *, with_volumes: bool) -> Iterator[tuple[str, int, int]]:
     """Yield the name, the limit and the usage of each quota. A negative limit means no limit."""
     nova = api.send(NOVA, "GET", "/limits")["limits"]["absolute"]
     yield "instances", nova["maxTotalInstances"], nova["totalInstancesUsed"]
@@ -79,4 +79,5 @@ def _read_quota(api: SiteApi, *, with_volumes: bool) -> Iterator[tuple[str, int,
     if with_volumes:
         cinder = api.send(CINDER, "GET", "/limits")["limits"]["absolute"]
         yield "volumes", cinder["maxTotalVolumes"], cinder["totalVolumesUsed"]
+        yield "snapshots", cinder["maxTotalSnapshots"], cinder["totalSnapshotsUsed"]
         yield "gigabytes", cinder["maxTotalVolumeGigabytes"], cinder["totalGigabytesUsed"]

@@ -184,6 +184,14 @@ def test_only_applications_without_a_recent_pass_are_due(town: Town) -> None:
     assert len(town.test(only_due=True)["tests"]) == 1
 
 
+def test_failure_stays_and_is_due_until_a_pass_overrules_it(town: Town) -> None:
+    town.add_points()
+    town.test()
+    town.add_points(SYSTEM, b"nothing")
+    assert [town.test()["exit_code"], town.test({f"{REGISTRY}.port": None}, only_due=True)["exit_code"]] == [1, 6]
+    assert town.list_notes() == ["pass", "fail"] * 2
+
+
 def find_row(site: BootingSite, collection: str, suffix: str) -> dict[str, Any]:
     return next(row for row in site.rows[collection].values() if row["name"].endswith(suffix))
 

@@ -16,8 +16,8 @@ from stacks.isolated_network.resources import NetworkLease
 from stacks.isolated_network.spec import AccessPortSpec, AllowedTraffic, IsolatedNetworkSpec, IsolatedServerSpec
 
 CLOUD, PROJECT, DEPARTMENT_PROJECT = "town", "admin-project", "health-project"
-LIMITS = ("Instances", "Cores", "RAMSize", "Volumes", "VolumeGigabytes")
-USAGES = ("Instances", "Cores", "RAM", "Volumes", "Gigabytes")
+LIMITS = ("Instances", "Cores", "RAMSize", "Volumes", "Snapshots", "VolumeGigabytes")
+USAGES = ("Instances", "Cores", "RAM", "Volumes", "Snapshots", "Gigabytes")
 NEUTRON_QUOTAS = ("network", "subnet", "port", "security_group", "security_group_rule", "floatingip")
 
 
