@@ -1,4 +1,4 @@
-"""`govcloud timers`: writes the systemd timers of a cloud's routine maintenance and scheduled drills."""
+"""`govcloud timers`: writes the systemd units of a cloud's routine maintenance, scheduled drills and server copies."""
 
 from __future__ import annotations
 
@@ -67,7 +67,8 @@ def write_timers(
     drill_units = render_drill_units(
         cloud, path.absolute(), capture_unit_environment(), dict.fromkeys(losing, approvals)
     )
-    removed = _remove_obsolete_units(console, cloud, drill_units, folder)
+    protection_units = build_protection_units(cloud, path)
+    removed = _remove_obsolete_units(console, cloud, drill_units | protection_units, folder)
     if drill_units and not cloud.of_kind("monitoring"):
         console.note(
             Text(
@@ -75,11 +76,11 @@ def write_timers(
                 "拓扑中没有监控服务，演练被错过、被拒绝或未通过时不会产生告警",
             )
         )
-    _write_units(console, drill_units | maintenance_units, folder, approved=losing, removed=removed)
+    _write_units(console, drill_units | protection_units | maintenance_units, folder, approved=losing, removed=removed)
 
 
 def _remove_obsolete_units(console: Console, cloud: Cloud, current: Collection[str], folder: Path) -> list[str]:
-    """Delete the units of drills that are no longer scheduled, so that they are not installed again; return them."""
+    """Delete and return the units of drills and copies that the topology lacks, so that nobody installs them."""
     from dr_drills.drills.timers import is_drill_unit_of
 
     obsolete = [
@@ -91,15 +92,20 @@ def _remove_obsolete_units(console: Console, cloud: Cloud, current: Collection[s
     ]
     for file in obsolete:
         file.unlink()
-    if timers := [file.name for file in obsolete if file.suffix == ".timer"]:
-        disable = shlex.join(["systemctl", "disable", "--now", *timers])
+    if enabled := _select_enabled([file.name for file in obsolete]):
+        disable = shlex.join(["systemctl", "disable", "--now", *enabled])
         console.note(
             Text(
-                f"some drills are no longer scheduled; to stop their timers, run as root: {disable}",
-                f"部分演练已不再定时执行；请以 root 停用其定时器：{disable}",
+                f"the topology no longer needs some units; to stop them, run as root: {disable}",
+                f"拓扑已不再需要部分单元；请以 root 停用：{disable}",
             )
         )
     return [str(file) for file in obsolete]
+
+
+def _select_enabled(units: Collection[str]) -> list[str]:
+    """Return the units that root enables: the timers, and the services that no timer starts."""
+    return [name for name in units if name.endswith(".timer") or f"{name.removesuffix('.service')}.timer" not in units]
 
 
 def _prepare_approvals_folder(console: Console, drills: list[str], home: StateDirectory, folder: Path) -> None:
@@ -127,6 +133,23 @@ def build_maintenance_units(cloud: Cloud, path: Path, calendar: str | None, ever
     if cloud.billing or every:
         units |= build_usage_units(cloud, path, every)
     return units
+
+
+def build_protection_units(cloud: Cloud, path: Path) -> dict[str, str]:
+    """Return the service that copies whole servers and the timer of their test boots, if the cloud has any."""
+    from dr_drills.drills.timers import render_service_unit, render_timer_unit
+    from topology.derived.whole_servers import list_protected_applications
+
+    if not list_protected_applications(cloud):
+        return {}
+    name, caller, topology = cloud.name, capture_unit_environment(), str(path.absolute())
+    copies, tests = f"server copies of {name}", f"test boots of {name}"
+    run, test = ["protect", "run", topology, "--forever"], ["protect", "test", topology, "--due"]
+    return {
+        f"govcloud-protect-{name}.service": render_service_unit(copies, run, caller, is_daemon=True),
+        f"govcloud-test-boot-{name}.service": render_service_unit(tests, test, caller, timeout="23h"),
+        f"govcloud-test-boot-{name}.timer": render_timer_unit(tests, f"*-*-* 01:00 {cloud.time_zone or 'UTC'}"),
+    }
 
 
 def build_renewal_units(cloud: Cloud, path: Path) -> dict[str, str]:
@@ -215,6 +238,6 @@ def _write_units(console: Console, texts: Mapping[str, str], folder: Path, **ans
             )
     # Copy rather than link: whoever can edit a unit can become root, and /home may not be mounted when systemd starts.
     copy = f"install -m 644 {shlex.quote(str(folder.absolute()))}/govcloud-*.{{service,timer}} /etc/systemd/system"
-    if timers := " ".join(name for name in texts if name.endswith(".timer")):
+    if timers := " ".join(_select_enabled(texts)):
         enable = f"{copy} && systemctl enable --now {timers}"
         console.note(Text(f"to enable the timers, run as root: {enable}", f"以 root 启用：{enable}"))

@@ -23,6 +23,10 @@ UNIT_HEADER = f"# Written by `govcloud timers`{_HEADER_END}"
 DRILL_TIMEOUT = "12h"
 """When systemd stops a drill that hangs. A timer does not fire while its service runs, so there must be a limit."""
 EXPIRY_CALENDAR = "*:0/15"
+_ONCE = ("Type=oneshot", "KillMode=mixed")
+"""Only govcloud gets the signal, because it needs its SSH connections to undo the faults."""
+_DAEMON = ("Type=exec", "Restart=always", "RestartSec=10s", "SuccessExitStatus=130", "KillMode=control-group")
+"""With `mixed`, systemd would kill the process that ends servers' pauses as soon as govcloud has exited."""
 _PLAIN_WORD = re.compile(r"[\w@%+=:,./-]+", re.ASCII)
 _NEEDS_ESCAPE = re.compile(r"[\\'\x00-\x1f\x7f]")
 
@@ -102,9 +106,15 @@ def build_drill_arguments(drill: Drill, topology: Path, approvals: Path | None) 
 
 
 def render_service_unit(
-    title: str, arguments: list[str], caller: UnitEnvironment, note: str = UNIT_HEADER, *, timeout: str = "infinity"
+    title: str,
+    arguments: list[str],
+    caller: UnitEnvironment,
+    note: str = UNIT_HEADER,
+    *,
+    timeout: str = "infinity",
+    is_daemon: bool = False,
 ) -> str:
-    """Return a service that runs govcloud once, as the caller's account, and stops it after `timeout`."""
+    """Return a service that runs govcloud as the caller's account: once and for at most `timeout`, or as a daemon."""
     # The default place for decrypted keys and SSH control sockets would be /dev/shm, where systemd-logind deletes an
     # account's files when it logs out. The name is short, because the path of a socket is limited to 107 bytes.
     runtime = f"govcloud-{sha256(title.encode()).hexdigest()[:8]}"
@@ -112,7 +122,7 @@ def render_service_unit(
     # systemd expands $ in the arguments of a command, even inside quotes.
     command = (_quote(str(caller.program)), *(_quote(word).replace("$", "$$") for word in arguments))
     service = (
-        "Type=oneshot",
+        *(_DAEMON if is_daemon else _ONCE),
         f"User={caller.user}",
         f"WorkingDirectory=-{caller.folder}",
         f"RuntimeDirectory={runtime}",
@@ -120,7 +130,6 @@ def render_service_unit(
         *(f"Environment={_quote(f'{name}={value}')}" for name, value in variables.items()),
         f"ExecStart={' '.join(command)}",
         f"TimeoutStartSec={timeout}",
-        "KillMode=mixed",  # Only govcloud gets the signal, because it needs its SSH connections to undo the faults.
         "KillSignal=SIGINT",
         "TimeoutStopSec=10min",
     )
@@ -128,6 +137,7 @@ def render_service_unit(
         f"{note}[Unit]\nDescription=govcloud {title}\n"
         "After=network-online.target remote-fs.target\nWants=network-online.target\n\n[Service]\n"
         + "".join(f"{line}\n" for line in service)
+        + "\n[Install]\nWantedBy=multi-user.target\n" * is_daemon
     )
 
 

@@ -2,6 +2,7 @@
 
 import os
 import pwd
+import re
 import shlex
 
 import pytest
@@ -9,6 +10,7 @@ from typer.testing import CliRunner
 
 from cli import app
 from commands.timers import SECRET_FILES, build_maintenance_units
+from tests.topology.estate_town import REGISTRY, write_estate_town
 from topology.load import load_cloud
 
 
@@ -53,3 +55,25 @@ def test_only_the_readiness_timer_publishes_its_result(topology, monkeypatch, is
 
     assert ended.exit_code == 1, ended.output
     assert [report.exit_code for report in published] == [1] * is_timer
+
+
+def test_units_of_server_copies_come_and_go_with_protect(tmp_path, monkeypatch):
+    """Root enables the service itself. Its stop waits for the process that ends pauses, which `mixed` would kill."""
+    monkeypatch.setenv("GOVCLOUD_HOME", str(tmp_path / "home"))
+    folder, enabled = tmp_path / "timers", {"govcloud-protect-oldtown.service", "govcloud-test-boot-oldtown.timer"}
+
+    def write(*changes):
+        ended = CliRunner().invoke(app, ["timers", str(write_estate_town(tmp_path, *changes)), "--output", str(folder)])
+        found = re.findall(r"systemctl (enable|disable) --now (.*)", ended.output)
+        return {verb: {name for name in names.split() if "protect" in name or "boot" in name} for verb, names in found}
+
+    assert write() == write() == {"enable": enabled}
+    service = (folder / "govcloud-protect-oldtown.service").read_text()
+    assert {"Restart=always", "KillMode=control-group", "WantedBy=multi-user.target"} <= set(service.splitlines())
+    assert f" protect run {tmp_path}/oldtown.yaml --forever\n" in service
+    assert (
+        f" protect test {tmp_path}/oldtown.yaml --due\n" in (folder / "govcloud-test-boot-oldtown.service").read_text()
+    )
+
+    assert write({f"{REGISTRY}.protect": None}) == {"enable": set(), "disable": enabled}
+    assert not [file for file in folder.iterdir() if "protect" in file.name or "boot" in file.name]
