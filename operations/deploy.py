@@ -134,6 +134,7 @@ def deploy(
         phases.check(workspace)
         if build.stacks:
             build.confirm()
+            build.release_copies()
             phases.prepare_hosts(build)
             if phases.configures_hosts and build.can_apply_hosts_first:
                 with build.apply_hosts_first() as are_hosts_built:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from threading import Lock
 
 from govcloud.errors import GovcloudError
@@ -35,6 +35,11 @@ def create_backends(workspace: Workspace, options: RunOptions, terminal: Termina
         api = OpenStackSiteApi(name, site.openstack, site.limits.api)
         return sorted({one.run for one in list_isolated_resources(api, workspace.cloud.name, ["network"])})
 
+    def release(doomed: Mapping[str, Collection[str] | None]) -> None:
+        from stacks.recovery_points.removal import release_copies  # noqa: PLC0415 - only when something is deleted
+
+        release_copies(workspace.cloud, doomed, terminal.note)
+
     engines = _EngineCache(workspace, options, terminal)
     seconds = site_timeouts(workspace.cloud)
     return DeployBackends(
@@ -44,6 +49,7 @@ def create_backends(workspace: Workspace, options: RunOptions, terminal: Termina
         read_claims,
         engines.requests,
         list_test_failovers,
+        release,
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, nullcontext
@@ -149,6 +149,15 @@ class StackBuild:
         _refuse_changed_inputs(self.workspace)
         ledger.write_ledger(ledger.ledger_path(self.workspace.source), self.workspace.addresses.ledger)
         self.save_topology()
+
+    def release_copies(self) -> None:
+        """Delete the movers in the networks, and our snapshots of the volumes, that the plan deletes or replaces."""
+        sites, doomed = {stack.stack: stack.site for stack in self.stacks}, defaultdict[str, set[str]](set)
+        for loss in self.plan.losses:
+            if loss.stack in sites and loss.change.type.rpartition(":")[2] in {"Network", "Subnet", "Volume"}:
+                doomed[sites[loss.stack]].add(loss.change.id)
+        if doomed:
+            self.backends.release_copies(doomed)
 
     def save_topology(self) -> None:
         with self.site_lease.pause_sync() if self.site_lease else nullcontext():

@@ -12,6 +12,7 @@ from typing import Any
 from govcloud.errors import GovcloudError
 from stacks.isolated_network.resources import is_overdue_test_network
 from stacks.names import PROJECT as MARK
+from stacks.recovery_points.storage import parse_storage_name
 from stacks.rollout.claims import find_domain_id
 from stacks.rollout.owners import parse_owner
 from stacks.rollout.parity import DepartmentSummary, SiteSummary
@@ -150,7 +151,9 @@ def _user_name(connection: Connection, id_: str) -> str:
 def _list_images(connection: Connection, cloud: str, _: Mapping[str, str]) -> Iterator[SiteResource]:
     """Yield only the Glance images labelled as this cloud's, because departments may upload their own."""
     for image in connection.image.images():
-        if parse_owner(str((image.properties or {}).get(MARK) or "")).partition(".")[0] == cloud:
+        owner = parse_owner(str((image.properties or {}).get(MARK) or "")).partition(".")[0]
+        # The temporary image through which a server is copied inherits the label of the image that it booted from.
+        if owner == cloud and not parse_storage_name(cloud, image.name):
             yield SiteResource("image", image.id, image.name or "", "")
 
 
