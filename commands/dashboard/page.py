@@ -128,7 +128,7 @@ def _list_notices(monitor: CloudMonitor) -> Iterator[Text]:
     for error, consequence in (
         (monitor.topology.error, Text("The last valid topology is in use", "正在使用上一份有效的拓扑")),
         (
-            monitor.sites.error or monitor.probes.error or monitor.status.error,
+            monitor.sites.error or monitor.probes.error or monitor.servers.error or monitor.status.error,
             Text("The status cannot be read", "无法读取状态"),
         ),
         (monitor.progress.error or monitor.history.error, Text("The journals cannot be read", "无法读取日志")),
@@ -145,8 +145,19 @@ def _describe_status(cloud: Cloud, status: CloudStatus, wanted: Sequence[str]) -
         "map": _build_map(cloud, status),
         "replicated": _group_replicas(status.services) if status.services else {},
         "applications": [one for one in applications if not wanted or _has_words(_list_words(cloud, one), wanted)],
+        "real_rpos": _list_real_rpos(status),
         "protection_counts": Counter(one.view.protection.state for one in applications),
     }
+
+
+def _list_real_rpos(status: CloudStatus) -> dict[str, timedelta]:
+    """Return the real RPO of each application whose servers are all copied."""
+    if not status.servers:
+        return {}
+    from health.protected_servers import find_real_rpo
+
+    found = ((name, find_real_rpo(servers)) for name, servers in status.servers.by_application.items())
+    return {name: timedelta(seconds=rpo_s) for name, rpo_s in found if rpo_s is not None}
 
 
 def _group_replicas(health: HealthReport) -> dict[tuple[str, str], dict[str, list[Replica]]]:

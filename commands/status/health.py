@@ -16,6 +16,7 @@ from commands.status.summary import (
 )
 from commands.tables import format_count
 from govcloud.console import Cell, Console, Table
+from govcloud.durations import format_duration
 from govcloud.text import NOTHING, Text, abbreviate_names, join_texts
 from govcloud.wrapping import MAX_WIDTH
 
@@ -28,6 +29,7 @@ _STATUS, _SUMMARY = Text("status", "状态"), Text("summary", "概况")
 _PROBLEM_COLUMNS = (Text("rule", "规则"), _STATUS, Text("subject", "对象"), Text("problem", "问题"))
 _SERVICE_COLUMNS = (Text("name", "名称"), Text("kind", "类型"), _STATUS, _SUMMARY)
 _APPLICATION_COLUMNS = (Text("application", "应用"), _STATUS, Text("protection", "保护情况"), _SUMMARY)
+_SERVER_COLUMNS = (Text("servers", "服务器"), Text("protection", "保护情况"), Text("real RPO", "实际 RPO"), _SUMMARY)
 _SITE_COLUMNS = (
     Text("site", "数据中心"),
     Text("role", "角色"),
@@ -64,6 +66,7 @@ def build_status_tables(summary: StatusSummary, status: CloudStatus) -> Iterator
     yield Table(
         _APPLICATION_COLUMNS, tuple(_list_application_rows(status)), Text("\nApplications", "\n应用"), MAX_WIDTH
     )
+    yield Table(_SERVER_COLUMNS, tuple(_list_server_rows(status)), Text("\nCopied servers", "\n整机复制"), MAX_WIDTH)
     yield Table(_SITE_COLUMNS, tuple(map(build_site_row, status.sites.sites)), Text("\nSites", "\n数据中心"), MAX_WIDTH)
 
 
@@ -85,10 +88,27 @@ def _list_application_rows(status: CloudStatus) -> Iterator[tuple[Cell, ...]]:
             summary = join_texts(view.summary(), NOTHING if protection.is_pass else protection.reason)
             yield name, label, protection.state.label, summary
         else:
-            alike.setdefault((label, protection.state.label, view.summary()), []).append(title)
+            summary = join_texts(view.summary(), protection.reason if protection.cause == "copied" else NOTHING)
+            alike.setdefault((label, protection.state.label, summary), []).append(title)
     for (label, state, summary), titles in alike.items():
         count = Text(f"{len(titles):,} application{'s' * (len(titles) > 1)}", f"{len(titles):,} 个应用")
         yield count, label, state, join_texts(summary, abbreviate_names(titles, 3))
+
+
+def _list_server_rows(status: CloudStatus) -> Iterator[tuple[Cell, ...]]:
+    """Yield one row for all servers with the same cause, with the worst of their real RPOs."""
+    if not status.servers:
+        return
+    from health.protected_servers import find_real_rpo
+
+    for cause, servers in status.servers.by_cause.items():
+        rpo_s = find_real_rpo(servers)
+        yield (
+            f"{len(servers):,}",
+            cause.label,
+            "-" if rpo_s is None else format_duration(rpo_s),
+            join_texts(cause.reason, cause.fix),
+        )
 
 
 def build_site_row(site: SiteStatus) -> tuple[Cell, ...]:

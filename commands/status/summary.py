@@ -139,6 +139,20 @@ def _list_problems(status: CloudStatus) -> Iterator[StatusProblem]:
         yield StatusProblem("warning", one.subject, join_texts(one.message, finish if one.command else NOTHING))
     if status.services:
         yield from _group_findings(status.services)
+    yield from _list_server_problems(status)
+
+
+def _list_server_problems(status: CloudStatus) -> Iterator[StatusProblem]:
+    """Yield a warning for each way in which copies have broken. A server that is not protected yet is none."""
+    if not (report := status.servers):
+        return
+    if report.error:
+        yield StatusProblem("warning", "protect", join_texts(report.error.what, report.error.fix))
+    hint = Text("see `govcloud protect status`", "请查看 `govcloud protect status`")
+    for cause, servers in report.by_cause.items():
+        if cause.name not in {"tested", "untested", "no-point"}:
+            places = tuple(one.server.label for one in servers)
+            yield StatusProblem("warning", "protect", join_texts(cause.reason, hint), places=places)
 
 
 def _group_findings(health: HealthReport) -> Iterator[StatusProblem]:

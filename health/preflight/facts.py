@@ -182,6 +182,30 @@ class ReaderTrial:
 
 
 @dataclass(frozen=True)
+class ServerSize:
+    vcpus: int
+    ram_mb: int
+    disks_gb: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True)
+class CopyFacts:
+    """What a site offers for copying whole servers in `project`, the account's own. It has a role in `projects`.
+
+    `unresolved` has the errors of the movers' network, image and flavor. `movers` are the departments that have one.
+    `quota` has each limit, with what others use of it. `sizes` are those of existing servers, by ID.
+    """
+
+    project: str
+    unresolved: Mapping[str, GovcloudError]
+    flavor: ServerSize | None
+    movers: frozenset[str]
+    quota: Mapping[str, tuple[int, int]]
+    projects: frozenset[str]
+    sizes: Mapping[str, ServerSize] | GovcloudError
+
+
+@dataclass(frozen=True)
 class SiteFacts:
     """Everything that preflight read from one site. A field whose query failed holds the error instead."""
 
@@ -211,6 +235,8 @@ class SiteFacts:
     hypervisors: frozenset[str] | GovcloudError = NOT_QUERIED
     """The hypervisor types, as Nova names them."""
     images: tuple[GlanceImage, ...] | GovcloudError = NOT_QUERIED
+    copies: CopyFacts | GovcloudError | None = NOT_QUERIED
+    """None if the site has no Cinder."""
     files: Mapping[str, ImageFile] = field(default_factory=dict)
     """The local image files, by image name."""
     origin: SourceAddressCheck | GovcloudError = NOT_QUERIED

@@ -12,6 +12,7 @@ from govcloud.text import Text
 from health.preflight.access import require_usable_ssh_config
 from health.preflight.check import PreflightCheck, PreflightFinding, PreflightResult, evaluate_check
 from health.preflight.checks.operator_access import READER_CHECK, TRIAL_CHECK, TRIAL_CHECKS, TRIAL_SKIPPED
+from health.preflight.checks.whole_servers import COPY_CHECK
 from health.preflight.facts import SiteFacts
 from health.preflight.image_file import inspect_image_file
 from health.preflight.registry import CHECKS, QUICK_CHECKS
@@ -54,11 +55,12 @@ def run_preflight(
     try_pull_state(workspace.home, terminal.note)
     needs = requirements_by_site(workspace)
     require_usable_ssh_config(needed.declared for needed in needs.values())
-    facts = read_all_sites(workspace, needs, CHECKS)
+    checks = (*CHECKS, COPY_CHECK) if any(map(COPY_CHECK.applies, needs.values())) else CHECKS
+    facts = read_all_sites(workspace, needs, checks)
     for site_facts in facts.values():
         if isinstance(site_facts.login, InputInvalid):
             raise site_facts.login
-    report = evaluate_checks(workspace.cloud.name, needs, facts, CHECKS)
+    report = evaluate_checks(workspace.cloud.name, needs, facts, checks)
     if not trial:
         if workspace.cloud.duties.supervise:
             terminal.note(READER_NOT_TESTED)
@@ -75,7 +77,7 @@ def run_preflight(
     for site, site_facts in facts.items():
         outcome = tried.get(site, TrialOutcome(TRIAL_SKIPPED, TRIAL_SKIPPED))
         facts[site] = replace(site_facts, trial=outcome.server, reader_trial=outcome.reader)
-    return evaluate_checks(workspace.cloud.name, needs, facts, (*CHECKS, *TRIAL_CHECKS))
+    return evaluate_checks(workspace.cloud.name, needs, facts, (*checks, *TRIAL_CHECKS))
 
 
 def _blocks_trial(result: PreflightResult) -> bool:

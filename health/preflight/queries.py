@@ -11,7 +11,9 @@ from typing import Any
 
 from govcloud.errors import GovcloudError
 from health.preflight.apis import OpenStackReader
+from health.preflight.copy_queries import read_copy_facts
 from health.preflight.facts import (
+    NOT_QUERIED,
     ApiVersion,
     CinderPool,
     ComputeHost,
@@ -287,6 +289,7 @@ FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {
     "pools": lambda context: read_cinder_pools(context.apis, context.needs),
     "hypervisors": _read_hypervisor_types,
     "images": _read_images,
+    "copies": lambda context: read_copy_facts(context.needs) if context.needs.protected else NOT_QUERIED,
 }
 
 

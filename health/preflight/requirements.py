@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from ipaddress import IPv4Network
 
 from stacks import duties
@@ -13,6 +14,7 @@ from stacks.names import zone_network
 from stacks.rollout.records import BuildRecord, BuildResult
 from stacks.shards import Shard
 from topology.addressing.addresses import AddressPlan
+from topology.derived.whole_servers import ProtectedApplication, list_protected_applications
 from topology.model import Cloud, External, Image, RoleName, Site
 
 MAX_TRIAL_PREFIX = 26
@@ -96,6 +98,11 @@ class SiteRequirements:
         """The images of the servers that are still to be created."""
         used = {servers.image for servers in self.servers}
         return {name: image for name, image in self.cloud.images.items() if name in used}
+
+    @cached_property
+    def protected(self) -> list[ProtectedApplication]:
+        """The applications whose servers are copied from or to the site."""
+        return [one for one in list_protected_applications(self.cloud) if self.site in {*one.sources, one.protect.to}]
 
     @property
     def volumes_gb(self) -> int:

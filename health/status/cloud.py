@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
@@ -29,6 +29,10 @@ from stacks.rollout.status import StatusReport, workspace_status
 from stacks.rollout.workspace import Workspace
 from topology.derived.links import link_names
 from topology.derived.protection import Protection, list_protection
+from topology.derived.whole_servers import list_protected_applications
+
+if TYPE_CHECKING:
+    from health.protected_servers import ServersReport
 
 _SOME_UNHEALTHY = Text("some services are unhealthy", "部分服务异常")
 _SOME_UNKNOWN = Text(
@@ -41,7 +45,8 @@ class CloudStatus:
     """The result of `govcloud status`.
 
     `services` is None until the hosts are configured. `trouble` is the error, if any, from loading probe credentials.
-    `applications` are listed even before then, because their protection follows from the topology.
+    `applications` are listed even before then, because their protection follows from the topology. `servers` is None
+    unless the cloud copies whole servers. Like all protection, it does not change the exit code.
     """
 
     sites: StatusReport
@@ -51,6 +56,7 @@ class CloudStatus:
     has_services: bool = True
     unfinished: tuple[UnfinishedOperation, ...] = ()
     restores: tuple[UnfinishedRestore, ...] = ()
+    servers: ServersReport | None = None
 
     @property
     def exit_code(self) -> int:
@@ -79,6 +85,7 @@ class CloudStatus:
             "applications": {one.view.name: one.document() for one in self.applications},
             "unfinished": [one.document() for one in self.unfinished],
             "unfinished_restores": [one.document() for one in self.restores],
+            **({"servers": self.servers.document()} if self.servers else {}),
         }
 
 
@@ -100,16 +107,18 @@ class StatusTarget:
             return Readings()
         return probe_cloud(self.fleet, self.keys, cloud_budget(self.workspace.cloud), self.protection)
 
-    def evaluate(self, sites: StatusReport, readings: Readings) -> CloudStatus:
-        cloud = self.workspace.cloud
+    def evaluate(self, sites: StatusReport, readings: Readings, servers: ServersReport | None = None) -> CloudStatus:
+        cloud, protection = self.workspace.cloud, servers.protection if servers else self.protection
         if self.fleet is None:
-            unprobed = tuple(EvaluatedApplication(ApplicationStatusView(one)) for one in self.protection)
-            return CloudStatus(sites, None, applications=unprobed, has_services=bool(cloud.services))
-        health = evaluate_health(self.fleet, readings, link_names(cloud), self.protection)
+            unprobed = tuple(EvaluatedApplication(ApplicationStatusView(one)) for one in protection)
+            return CloudStatus(sites, None, applications=unprobed, has_services=bool(cloud.services), servers=servers)
+        health = evaluate_health(self.fleet, readings, link_names(cloud), protection)
         home, source = self.workspace.home, self.workspace.source
         unfinished = list_unfinished_operations(home, source, [host.name for host in self.fleet.hosts])
         restores = list_unfinished_restores(home, source)
-        return CloudStatus(sites, health, self.trouble, health.applications, unfinished=unfinished, restores=restores)
+        return CloudStatus(
+            sites, health, self.trouble, health.applications, unfinished=unfinished, restores=restores, servers=servers
+        )
 
 
 def load_status_target(workspace: Workspace) -> StatusTarget:
@@ -129,11 +138,21 @@ def load_status_target(workspace: Workspace) -> StatusTarget:
     return StatusTarget(workspace, Fleet.from_variables(derive_inventory(hosts, bundle).variables), keys, trouble)
 
 
+def read_copied_servers(cloud: DeployedCloud, sites: StatusReport | None = None) -> ServersReport | None:
+    """Judge the servers that are copied whole, if there are any. A site that failed in `sites` is not asked again."""
+    if not list_protected_applications(cloud.cloud):
+        return None
+    from health.protected_servers import check_servers  # noqa: PLC0415 - other clouds do not pay for the import
+
+    return check_servers(cloud, {one.site: one.error for one in sites.sites if one.error} if sites else {})
+
+
 def collect_status(cloud: DeployedCloud) -> CloudStatus:
     """Probe sites and services concurrently. Unreachable sites fail fast; slow sites get more time."""
     workspace = cloud.build_workspace()
     with ThreadPoolExecutor(1) as pool:
         sites = pool.submit(workspace_status, workspace)
         target = load_status_target(workspace)
+        servers = pool.submit(lambda: read_copied_servers(cloud, sites.result()))
         readings = target.probe()
-        return target.evaluate(sites.result(), readings)
+        return target.evaluate(sites.result(), readings, servers.result())

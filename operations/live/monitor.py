@@ -17,7 +17,7 @@ from health.probes.proxy import read_proxy
 from health.probing import probe_fleet
 from health.readings import Readings
 from health.service_checks import load_service_checks
-from health.status.cloud import CloudStatus, StatusTarget, load_status_target
+from health.status.cloud import CloudStatus, StatusTarget, load_status_target, read_copied_servers
 from operations.live.failovers import FAILOVERS_FILE, FailoverLog
 from operations.live.history import HistoryReader
 from operations.live.journals import AgentRecordReader, FollowedRun, JournalFollower
@@ -38,6 +38,7 @@ ROLE_TIMEOUT_S = SITE_CONNECT_TIMEOUT_S
 ROLE_CONNECT_TIMEOUT_S = 1.25
 """A busy host's kernel still accepts a connection at once. This allows for one lost packet, resent after 1 s."""
 STALE_MARGIN_S = 4.0
+MAX_SERVERS_AGE_S = 600.0
 
 
 class CloudMonitor:
@@ -62,6 +63,7 @@ class CloudMonitor:
         self.agent_records = Poller(lambda: self.failover_log.add_records(agents.read(self.target)), WATCH_SECONDS)
         self.topology = Poller(self._reload_target, SLOW_INTERVAL_S)
         self.sites = Poller(self._query_sites, SLOW_INTERVAL_S)
+        self.servers = Poller(lambda: read_copied_servers(self._cloud, self.sites.value), SLOW_INTERVAL_S)
         self.probes = Poller(self._probe_everything, WATCH_SECONDS)
         self.status = Poller(self._evaluate_with_current_roles, LIVE_INTERVAL_S)
         self.other_runs = Poller(lambda: journals.read_etcd(self.target), ETCD_INTERVAL_S)
@@ -72,7 +74,7 @@ class CloudMonitor:
     def run(self) -> Iterator[None]:
         """Poll until the block ends."""
         stop = Event()
-        health = (self.topology, self.sites, self.probes, self.status)
+        health = (self.topology, self.sites, self.servers, self.probes, self.status)
         for one in (*health, self.other_runs, self.agent_records, self.progress, self.history):
             one.start(stop)
         try:
@@ -88,7 +90,8 @@ class CloudMonitor:
         return any(one.age_s > one.interval_s + timeout_s + STALE_MARGIN_S for one, timeout_s in timeouts)
 
     def _open_workspace(self) -> Workspace:
-        return open_cloud(self.path, lambda _: None).build_workspace()
+        self._cloud = open_cloud(self.path, lambda _: None)
+        return self._cloud.build_workspace()
 
     def _read_sources(self) -> object:
         return read_sources(self.path), read_ledger(ledger_path(self.path))
@@ -124,7 +127,10 @@ class CloudMonitor:
         target, readings = self.probes.value
         newer = {reader: {**readings.of(reader), **results} for reader, results in roles.responses.items()}
         readings = replace(readings, responses={**readings.responses, **newer})
-        status = target.evaluate(self.sites.value, readings)
+        # An old judgement must not keep a server protected, nor one of another topology name the applications.
+        servers = self.servers.value
+        is_current = servers and servers.cloud is target.workspace.cloud and self.servers.age_s < MAX_SERVERS_AGE_S
+        status = target.evaluate(self.sites.value, readings, servers if is_current else None)
         if target.fleet and status.services:
             self.tracker.record(list_availability(target.fleet, readings, status.services), began, datetime.now(UTC))
             self.failover_log.observe(status.services, roles_began, datetime.now(UTC))

@@ -17,7 +17,7 @@ from health.verdicts import CheckResult, Verdict
 from inventories.components import DATABASE_COMPONENTS
 from inventories.dependencies import find_dependency
 from operations.readiness.evidence import ReadinessProblem, RecoveryEvidence
-from topology.derived.protection import ProtectionState, list_protection
+from topology.derived.protection import ProtectionCause, ProtectionState, list_protection
 from topology.derived.service_kind import get_kind_spec, list_databases
 
 MAX_RESTORE_AGE = timedelta(days=35)
@@ -125,7 +125,17 @@ def check_diverged_space(evidence: RecoveryEvidence) -> Iterator[ReadinessProble
 
 def check_protection(evidence: RecoveryEvidence) -> Iterator[ReadinessProblem]:
     """Protection that only a department can vouch for is a warning."""
-    for one in list_protection(evidence.workspace.cloud):
-        if not one.is_pass:
+    report = evidence.servers
+    if report and report.error:
+        yield ReadinessProblem(Verdict.UNKNOWN, report.error.where, report.error.what, report.error.fix)
+    for one in report.protection if report else list_protection(evidence.workspace.cloud):
+        copied = report.by_application.get(one.application.name) if report else None
+        cause = copied[0].cause if copied else None
+        if cause and cause.state != "protected":
+            verdict = {"unprotected": Verdict.FAIL, "unknown": Verdict.UNKNOWN}.get(cause.state, Verdict.WARNING)
+            yield ReadinessProblem(
+                verdict, one.application.current_name, cause.reason, evidence.suggest("protect status")
+            )
+        if not one.is_pass and not (cause and one.cause is ProtectionCause.COPIED):
             verdict = Verdict.FAIL if one.state is ProtectionState.UNPROTECTED else Verdict.WARNING
             yield ReadinessProblem(verdict, one.application.current_name, one.state.label, evidence.suggest("assess"))

@@ -8,14 +8,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property, partial
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.parallel import Unknown, call_parallel
 from govcloud.text import NOTHING, Text
 from health.readings import Readings
-from health.status.cloud import load_status_target
+from health.status.cloud import load_status_target, read_copied_servers
 from health.status.report import HealthReport, evaluate_health
 from health.verdicts import Verdict
 from inventories.components import DATABASE_COMPONENTS
@@ -24,6 +24,9 @@ from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.rollout.workspace import Workspace
 from stacks.store.sharing import try_pull_state
 from topology.model import SiteRole
+
+if TYPE_CHECKING:
+    from health.protected_servers import ServersReport
 
 ACCESS_TIMEOUT_S = 30.0
 
@@ -58,6 +61,7 @@ class RecoveryEvidence:
     workspace: Workspace
     now: datetime
     probed: HostEvidence | GovcloudError
+    servers: ServersReport | None = None
 
     @property
     def hosts(self) -> HostEvidence:
@@ -77,15 +81,16 @@ class RecoveryEvidence:
 
 
 def collect_evidence(cloud: DeployedCloud) -> RecoveryEvidence:
-    """Download the shared state and probe the hosts. Only the DR sites' entries in clouds.yaml are used."""
+    """Download the shared state, probe the hosts and read the points. Only DR and target sites' APIs are used."""
     workspace = cloud.build_workspace()
     with suppress(GovcloudError):  # the checks of the backend and of the secrets report the cause
         try_pull_state(workspace.home, lambda _: None)
+    probed: HostEvidence | GovcloudError
     try:
         probed = _probe_hosts(cloud, workspace)
     except GovcloudError as error:
-        return RecoveryEvidence(workspace, datetime.now(UTC), error)
-    return RecoveryEvidence(workspace, datetime.now(UTC), probed)
+        probed = error
+    return RecoveryEvidence(workspace, datetime.now(UTC), probed, read_copied_servers(cloud))
 
 
 def _probe_hosts(cloud: DeployedCloud, workspace: Workspace) -> HostEvidence:

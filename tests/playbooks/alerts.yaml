@@ -289,6 +289,14 @@ ReadinessCheckStopped:
   govcloud_readiness_timestamp_seconds{controller="dr",instance="was-away"}: -90000
   govcloud_readiness_timestamp_seconds{controller="dr",instance="a"}: [-10000, -11000]
   govcloud_readiness_timestamp_seconds{controller="main",instance="a"}: 0
+ServerPointTooOld:
+  govcloud_copy_point_timestamp_seconds{protected="a",server="1",instance="was-away"}: -9000
+  govcloud_copy_point_timestamp_seconds{protected="a",server="1",instance="a"}: [0+30, 100]
+  govcloud_copy_rpo_seconds{protected="a",server="1",instance="a"}: 60
+ServerTestBootFailed:
+  govcloud_copy_test_failed{protected="a",server="1"}: [0, 1]
+ServerTestBootOverdue:
+  govcloud_copy_test_deadline_timestamp_seconds{protected="a",server="1"}: [500, 400]
 DataFlowStopped:
   govcloud_flow_problem{flow="copying",code="busy"}: 1
   govcloud_flow_problem{flow="a",code="columns-differ"}: [_, 1]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from health.preflight.checks.operator_access import TRIAL_CHECKS
+from health.preflight.checks.whole_servers import COPY_CHECK
 from health.preflight.registry import CHECKS, QUICK_CHECKS
 from tests.repository.sources import ROOT
 
@@ -18,7 +19,7 @@ def table() -> str:
     quick = {check.id for check in QUICK_CHECKS}
     rows = (
         f"| {check.id} | {check.title.en} | {check.needed.en} | {'yes' if check.id in quick else 'no'} |\n"
-        for check in sorted((*CHECKS, *TRIAL_CHECKS), key=lambda check: check.id)
+        for check in sorted((*CHECKS, COPY_CHECK, *TRIAL_CHECKS), key=lambda check: check.id)
     )
     return HEAD + "".join(rows)
 

@@ -11,6 +11,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from health.preflight.check import evaluate_check
 from health.preflight.checks.operator_access import TRIAL_CHECKS
+from health.preflight.checks.whole_servers import COPY_CHECK
 from health.preflight.facts import (
     CinderPool,
     ComputeHost,
@@ -101,7 +102,7 @@ def test_missing_clouds_yaml_entry_fails() -> None:
 
 def test_every_check_can_be_waived() -> None:
     """The topology accepts exactly the ids of the checks."""
-    assert set(get_args(PreflightCheckId)) == {check.id for check in (*CHECKS, *TRIAL_CHECKS)}
+    assert set(get_args(PreflightCheckId)) == {check.id for check in (*CHECKS, COPY_CHECK, *TRIAL_CHECKS)}
 
 
 @pytest.mark.parametrize(

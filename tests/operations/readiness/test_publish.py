@@ -15,10 +15,10 @@ from operations.readiness.checks import judge_readiness
 def test_result_reaches_the_servers_that_answer(ready, tmp_path, monkeypatch):
     """One that does not answer is named in a warning."""
 
-    def run(host, argv, seconds):
+    def run(host, argv, seconds, stdin):
         if host == "away":
             raise NoAnswer(Text("no answer", "没有应答"))
-        subprocess.run(argv, check=True, timeout=seconds)
+        subprocess.run(argv, input=stdin.encode(), check=True, timeout=seconds)
 
     registry = SimpleNamespace(of_kind=lambda _: [SimpleNamespace(name=name) for name in ("away", "near")])
     monkeypatch.setattr(publish, "EXPORTER_FOLDER", str(tmp_path))

@@ -880,6 +880,40 @@ groups:
           action_zh: "在备份库主机上查看 `journalctl -u 'govcloud-backup-*'` 并检查剩余空间。若没有正在进行的备份，请排除原因后执行 `sudo systemctl start govcloud-backup-full@STANZA`。"
           runbook_url: docs/reference/alerts.md#dailybackupold
   # A monitoring server that was down has older results than the others, so the newest result is used.
+      # `protect run --forever` publishes these once a minute. The newest report counts, because a monitoring server
+      # that was away has an old one.
+      - alert: ServerPointTooOld
+        expr: >-
+          time() - max by (protected, server) (govcloud_copy_point_timestamp_seconds)
+          > max by (protected, server) (govcloud_copy_rpo_seconds)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The server {{ $labels.server }} of {{ $labels.protected }} has no known recovery point within its RPO"
+          summary_zh: "{{ $labels.protected }} 的服务器 {{ $labels.server }} 没有已知的、在 RPO 之内的恢复点"
+          action: >-
+            Run `govcloud protect status` for the cause, and read `journalctl -u 'govcloud-protect-*'` on the controller.
+            If the server is no longer protected, run `govcloud protect remove`.
+          action_zh: "执行 `govcloud protect status` 查看原因，并在控制机上查看 `journalctl -u 'govcloud-protect-*'`。若该服务器已不再受保护，请执行 `govcloud protect remove`。"
+          runbook_url: docs/reference/alerts.md#serverpointtooold
+      - alert: ServerTestBootFailed
+        expr: max by (protected, server) (govcloud_copy_test_failed) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of the server {{ $labels.server }} of {{ $labels.protected }} failed its test boot"
+          summary_zh: "{{ $labels.protected }} 的服务器 {{ $labels.server }} 的副本未通过启动测试"
+          action: "Run `govcloud protect test` for that application, and correct what it reports. A pass resolves the alert."
+          action_zh: "对该应用执行 `govcloud protect test`，并处理其报告的问题。测试通过后告警解除。"
+          runbook_url: docs/reference/alerts.md#servertestbootfailed
+      - alert: ServerTestBootOverdue
+        expr: time() > max by (protected, server) (govcloud_copy_test_deadline_timestamp_seconds)
+        labels: {severity: warning}
+        annotations:
+          summary: "The test boot of the server {{ $labels.server }} of {{ $labels.protected }} is overdue"
+          summary_zh: "{{ $labels.protected }} 的服务器 {{ $labels.server }} 的启动测试已逾期"
+          action: "Run `govcloud protect test --due`, and read `journalctl -u 'govcloud-test-boot-*'` on the controller."
+          action_zh: "执行 `govcloud protect test --due`，并在控制机上查看 `journalctl -u 'govcloud-test-boot-*'`。"
+          runbook_url: docs/reference/alerts.md#servertestbootoverdue
   - name: drills
     rules:
       - alert: DrillNotPassed
