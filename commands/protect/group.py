@@ -56,6 +56,24 @@ Due = Annotated[
         ).say(LANG),
     ),
 ]
+_STATUS = CommandHelp(
+    Text(
+        "Show each server's real RPO, and whether it is protected. With --application, also list its recovery points.",
+        "显示每台服务器的实际 RPO 及其是否已保护；指定 --application 时还会列出其恢复点。",
+    ),
+    ("govcloud protect status city.yaml", "govcloud protect status city.yaml --application health-registry"),
+)
+_REMOVE = CommandHelp(
+    Text(
+        "Delete the recovery points, snapshots and movers of what the topology no longer protects.",
+        "删除拓扑已不再保护的服务器的恢复点、快照和复制代理。",
+    ),
+    ("govcloud protect remove city.yaml", "govcloud protect remove city.yaml --application health-registry"),
+)
+LeftoverServers = Annotated[
+    list[str] | None,
+    typer.Option("--server", metavar="ID", help=Text("only this server; repeatable", "仅限该服务器；可重复").say(LANG)),
+]
 Applications = Annotated[
     list[str] | None,
     typer.Option(
@@ -100,6 +118,27 @@ def run(
     from commands.protect.run import run_work
 
     return run_work(console, path, "copy", application or (), parallel, forever=forever)
+
+
+@command(protect, "status", about=_STATUS)
+def status(console: Console, path: o.Topology, application: Applications = None) -> int:
+    from commands.protect.status import show_status
+
+    return show_status(console, path, application or ())
+
+
+@command(protect, "remove", about=_REMOVE)
+def remove(
+    console: Console,
+    path: o.NamedTopology,
+    application: Applications = None,
+    server: LeftoverServers = None,
+    *,
+    yes: o.Yes = False,
+) -> int:
+    from commands.protect.status import remove_leftovers
+
+    return remove_leftovers(console, path, application or (), server or (), yes=yes)
 
 
 @command(protect, "test", about=_TEST)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,6 +25,7 @@ def run_work(
     console: Console, path: Path, work: Work, applications: Collection[str], parallel: int, *, forever: bool = False
 ) -> int:
     """Copy or verify the servers of `applications`, or of all. Return the lowest exit code of their errors."""
+    from operations.protection.metrics import keep_publishing
     from operations.protection.movers import MoverFleet
     from operations.protection.schedule import CopyScheduler
     from playbooks.controller.deployed_cloud import open_cloud
@@ -43,7 +44,7 @@ def run_work(
     servers, outcomes = deployed.list_protected_servers(applications), {}
     if not servers:
         console.note(Text("no deployed application has `protect`", "没有已部署的应用设置了 `protect`"))
-    with MoverFleet(deployed) as fleet:
+    with MoverFleet(deployed) as fleet, keep_publishing(deployed) if forever else nullcontext():
         scheduler = CopyScheduler(fleet, servers, parallel, show)
         for outcome in scheduler.run_forever(is_outdated) if forever else scheduler.run_once(work):
             if outcome.error or outcome.manifest:
