@@ -12,9 +12,15 @@ import cli
 from commands.registration import run_cli
 from tests.health.copied_town import FIRST, CopiedTown
 from tests.operations.discovery.simulated_site import serve_sites
+from tests.stacks.engine.openstack.fake_site import answer
 from tests.topology.estate_town import QUOTA, make_server_id, write_estate_town
 
-pytestmark = [pytest.mark.slow, pytest.mark.bench]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.bench,
+    pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK50Warning"),
+    pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK60Warning"),
+]
 
 SERVERS_PER_DEPARTMENT, POINTS = 10, 16
 
@@ -42,6 +48,8 @@ def measure_status(folder: Path, count: int, capsys: pytest.CaptureFixture[str])
     }
     path = write_estate_town(folder, {"departments": departments, "sites.west.openstack": "remote"})
     with serve_sites(folder, page_size=1000) as (_, target):
+        version = {"id": "v3.0", "status": "CURRENT", "links": [{"rel": "self", "href": f"{target.url}/block-storage"}]}
+        target.on("GET", "/block-storage", answer(200, {"versions": [version]}))
         target.on("GET", "/block-storage/snapshots/detail", lambda handler: target._list("snapshots", handler))
         target.rows["snapshots"] = [row | {"name": row["name"].replace(FIRST, one)} for one in ids for row in history]
         capsys.readouterr()
@@ -50,7 +58,7 @@ def measure_status(folder: Path, count: int, capsys: pytest.CaptureFixture[str])
         assert run_cli(cli.app, ["status", str(path), "--lang", "en"]) == 0
         seconds = time.process_time() - start
     lines = capsys.readouterr().out.splitlines()
-    assert [f"{count:,}", "protected"] in [line.split()[:2] for line in lines]
+    assert [f"{count:,}", "protected"] in [line.split()[:2] for line in lines], "\n".join(lines)
     assert len(lines) < 30
     return seconds
 
