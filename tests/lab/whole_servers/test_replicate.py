@@ -12,9 +12,9 @@ import pytest
 
 from govcloud.polling import wait_until
 from tests.lab.command import RunningCommand
-from tests.lab.whole_servers.estate import SOURCE, TARGET, TIMEOUT_S, Estate, open_estate
+from tests.lab.whole_servers.estate import LAB_MARKS, SOURCE, TARGET, TIMEOUT_S, Estate, open_estate
 
-pytestmark = [pytest.mark.lab, pytest.mark.extended, pytest.mark.timeout(1800)]
+pytestmark = [*LAB_MARKS, pytest.mark.extended, pytest.mark.timeout(1800)]
 
 APPLICATION = ("--application", "health-registry", "--json")
 CHANGED_AT_MOST = 4 << 20
