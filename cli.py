@@ -228,14 +228,21 @@ def recover(
     allow_data_loss: o.AllowDataLoss = False,
     plan: o.PlanDigest = "",
     vouched: o.AttestationFiles = [],
+    application: o.ProtectedApplications = [],
+    site: o.ProtectedSites = [],
+    at: o.RecoveryPointAt = None,
 ) -> int:
+    from datetime import UTC, datetime
+
     from commands.recover import run as c
     from dr_drills.drills.planning import DrillOptions
+    from operations.restore.target_time import parse_target_time
 
     drill_options = DrillOptions(
         approval=approval, allow_data_loss=allow_data_loss, plan=plan, attestation_files=tuple(vouched)
     )
-    return c.recover(console, path, c.RecoverOptions(drill_options, to, plan_only, watch, yes, alone))
+    servers = tuple(application), tuple(site), None if at is None else parse_target_time(at, datetime.now(UTC))
+    return c.recover(console, path, c.RecoverOptions(drill_options, to, plan_only, watch, yes, alone, *servers))
 
 
 @command(app, "approve")

@@ -240,7 +240,7 @@ PlanDigest = Annotated[
         "SHA256",
     ),
 ]
-TargetSite = Annotated[str, build_option("--to", "the site for the new primary", "新主库所在的数据中心", "S")]
+TargetSite = Annotated[str, build_option("--to", "the site to move to", "要迁往的数据中心", "S")]
 PlanOnly = Annotated[
     bool, build_option("--plan-only", "show the plan without changing anything", "仅显示方案，不做任何操作")
 ]
@@ -250,6 +250,33 @@ ServeAlone = Annotated[
         "--alone",
         "let a primary commit without a second site; needs approval",
         "允许主库不等待第二个中心即提交；须经批准",
+    ),
+]
+ProtectedApplications = Annotated[
+    list[str],
+    build_option(
+        "--application",
+        "fail over this application's protected servers (repeatable)",
+        "切换该应用受保护的服务器（可重复）",
+        "APP",
+    ),
+]
+ProtectedSites = Annotated[
+    list[str],
+    build_option(
+        "--site",
+        "fail over all protected servers of this site (repeatable)",
+        "切换该中心所有受保护的服务器（可重复）",
+        "S",
+    ),
+]
+RecoveryPointAt = Annotated[
+    str | None,
+    build_option(
+        "--at",
+        "start those servers from their last point until this time, such as '2h ago'",
+        "从不晚于该时刻的最后一个恢复点启动这些服务器，如 '2h ago'",
+        "TIME",
     ),
 ]
 WatchForFailure = Annotated[

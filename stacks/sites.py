@@ -27,14 +27,15 @@ Connection = Any
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 
 
-def connect(entry: str, seconds: float) -> Connection:
+def connect(entry: str, seconds: float, project: str = "") -> Connection:
     """Return an unauthenticated connection to a clouds.yaml entry, with an API timeout of `seconds`.
 
+    `project` is the ID of a project that replaces the entry's.
     Raises InputInvalid if the entry is unusable, and another GovcloudError if the endpoint accepts no TCP connection.
     """
     from openstack.connection import Connection as SdkConnection  # noqa: PLC0415 - the import takes half a second
 
-    region = load_region(entry, api_timeout=seconds)
+    region = load_region(entry, api_timeout=seconds, **({"auth": {"project_id": project}} if project else {}))
     require_reachable(str(region.auth.get("auth_url") or ""))
     return SdkConnection(config=region)
 

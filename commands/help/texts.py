@@ -144,7 +144,11 @@ COMMAND_HELP: dict[str, CommandHelp] = {
             "Shows their client impact and, after confirmation, repairs them or runs the recovery plan.",
             "指出故障组件及其对客户端的影响；确认后执行修复或恢复方案。",
         ),
-        (f"govcloud recover {_EXAMPLE} --plan-only", f"govcloud recover {_EXAMPLE}"),
+        (
+            f"govcloud recover {_EXAMPLE} --plan-only",
+            f"govcloud recover {_EXAMPLE}",
+            "govcloud recover city.yaml --application health-registry --to remote",
+        ),
     ),
     "switchover": CommandHelp(
         Text(
@@ -327,9 +331,9 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "vouch": CommandHelp(
         Text(
-            "Sign an attestation that the databases of a lost site are powered off. "
+            "Sign an attestation that a lost site's databases and protected servers are off. "
             "Needed when both the site's hosts and its OpenStack API are unreachable.",
-            "签署断电确认，证明失效中心的数据库已关闭；在其主机与云平台均不可达时使用。",
+            "签署断电确认，证明失效中心的数据库及受保护的服务器已关闭；在其主机与云平台均不可达时使用。",
         ),
         (f"govcloud vouch {_EXAMPLE} --site donghai {_SIGNER} --output donghai.off",),
     ),

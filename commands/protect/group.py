@@ -74,6 +74,14 @@ LeftoverServers = Annotated[
     list[str] | None,
     typer.Option("--server", metavar="ID", help=Text("only this server; repeatable", "仅限该服务器；可重复").say(LANG)),
 ]
+_FAILBACK = CommandHelp(
+    Text(
+        "Move an application's servers back after a failover. Only differences are sent, and nothing is lost.",
+        "切换之后把应用的服务器迁回原中心；只传输差异，不丢失数据。",
+    ),
+    ("govcloud protect failback city.yaml health-registry",),
+)
+FailedOver = Annotated[str, typer.Argument(help=Text("DEPARTMENT-APPLICATION", "部门-应用").say(LANG))]
 Applications = Annotated[
     list[str] | None,
     typer.Option(
@@ -155,3 +163,12 @@ def verify(console: Console, path: o.Topology, application: Applications = None,
     from commands.protect.run import run_work
 
     return run_work(console, path, "verify", application or (), parallel)
+
+
+@command(protect, "failback", about=_FAILBACK)
+def failback(
+    console: Console, path: o.Topology, application: FailedOver, *, plan_only: o.PlanOnly = False, yes: o.Yes = False
+) -> int:
+    from commands.recover.failback import run_failback
+
+    return run_failback(console, path, application, plan_only=plan_only, yes=yes)

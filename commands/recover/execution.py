@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from commands.drill.run import VERDICT_ERRORS, create_progress_printer, report_run
+from commands.plan_text import TO_TYPE
 from commands.terminal import create_terminal
 from govcloud.console import Console
 from govcloud.errors import GateRefused
@@ -19,9 +21,23 @@ if TYPE_CHECKING:
     from topology.planning.steps import PlanKind
 
 
+SIGNING_ERRORS = frozenset(
+    {
+        *("approval-required", "approval-rejected", "approver-not-authorized"),
+        *("attestation-required", "attestation-rejected", "plan-stale"),
+    }
+)
+"""The refusals after which the present plan must be signed."""
+SEE_ABOVE = Text(f'see "{TO_TYPE.en}" above', f"见上方“{TO_TYPE.zh}”")
+TO_RUN = Text("to do this, run:", "如需执行上述操作：")
+
+
 @dataclass(frozen=True)
 class RecoverOptions:
-    """The options of `recover` and `switchover`: `to` is the new primary's site; `drill_options` holds approvals."""
+    """The options of `recover` and `switchover`: `to` is the new primary's site; `drill_options` holds approvals.
+
+    `applications` and `sites` select protected servers, and `at` their recovery points.
+    """
 
     drill_options: DrillOptions
     to: str = ""
@@ -29,6 +45,13 @@ class RecoverOptions:
     watch: bool = False
     yes: bool = False
     alone: bool = False
+    applications: tuple[str, ...] = ()
+    sites: tuple[str, ...] = ()
+    at: datetime | None = None
+
+    @property
+    def names_servers(self) -> bool:
+        return bool(self.applications or self.sites)
 
 
 @dataclass
@@ -44,6 +67,7 @@ class RecoverResult:
     warnings: list[Mapping[str, Any]] = field(default_factory=list)
     repairs: list[Mapping[str, Any]] = field(default_factory=list)
     clients: Mapping[str, Any] = field(default_factory=dict)
+    whole_servers: Mapping[str, Any] | None = None
     plan_kinds: set[PlanKind] = field(default_factory=set)
     """The plans that the command has started or resumed. The document has them in `runs`."""
 

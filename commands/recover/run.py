@@ -15,6 +15,9 @@ from commands.plan_text import TO_TYPE, WRONG, build_section, describe_signing, 
 from commands.recover import output
 from commands.recover.diagnosis import CloudDiagnosis, get_plans_folder, inspect_cloud
 from commands.recover.execution import (
+    SEE_ABOVE,
+    SIGNING_ERRORS,
+    TO_RUN,
     RecoverOptions,
     RecoverResult,
     confirm_plan,
@@ -23,8 +26,10 @@ from commands.recover.execution import (
     say_lines,
 )
 from govcloud.console import Console
-from govcloud.errors import AnswerNo, GateRefused, WrongUsage
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, WrongUsage
+from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
+from topology.derived.whole_servers import list_protected_applications
 from topology.planning.cluster_state import Tristate
 from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
@@ -33,18 +38,13 @@ if TYPE_CHECKING:
     from dr_drills.drills.planning import PlannedRun
     from dr_drills.repair.observe import CloudInspector
     from dr_drills.repair.state import Repair, RepairFinding
+    from playbooks.controller.deployed_cloud import DeployedCloud
 
 __all__ = ["RecoverOptions", "recover", "switchover"]
 
 WATCH_S, POLL_S = 5.0, 2.0
 MAX_PLANS = 5
 """Maximum number of recovery plans that one `govcloud recover` runs. No recovery needs more."""
-SIGNING_ERRORS = frozenset(
-    {"approval-required", "approval-rejected", "approver-not-authorized", "attestation-rejected", "plan-stale"}
-)
-"""The refusals after which the present plan must be signed."""
-SEE_ABOVE = Text(f'see "{TO_TYPE.en}" above', f"见上方“{TO_TYPE.zh}”")
-TO_RUN = Text("to do this, run:", "如需执行上述操作：")
 TO_REJOIN = Text(
     "when the other sites are to rejoin or take the primary back, run:", "需要让其他中心重新加入或接回主库时，请执行："
 )
@@ -63,21 +63,55 @@ RUN_WITHOUT_YES = Text(
 def recover(console: Console, path: Path, options: RecoverOptions) -> int:
     """Repair a cloud and run the recovery plans it needs. Return 0 only if it ends up healthy."""
     from dr_drills.drills.target_names import require_known_site
-    from dr_drills.repair.observe import CloudInspector
     from playbooks.controller.deployed_cloud import open_cloud
 
     console.limit_width()
-    if options.watch and console.as_json:
-        raise WrongUsage(
-            Text("--watch cannot be combined with --json", "--watch 与 --json 不能同时使用"), code="options-conflict"
-        )
-    inspector = CloudInspector(open_cloud(path, console.note), find_lab)
+    _require_valid_options(console, options)
+    deployed = open_cloud(path, console.note)
     if options.to:
-        require_known_site(inspector.deployed.cloud, options.to, f"--to {options.to}")
-    command = RecoverCommand(console, options, inspector)
+        require_known_site(deployed.cloud, options.to, f"--to {options.to}")
+    if not (options.names_servers or list_protected_applications(deployed.cloud)):
+        command, code = _recover_services(console, deployed, options)
+        return command.result.emit(console, code)
+    from commands.recover.servers import ServerRecovery
+
+    servers = ServerRecovery(console, deployed, options)
+    if options.names_servers or not deployed.cloud.services:
+        return RecoverResult(whole_servers=servers.document).emit(console, servers.run(should_wait=options.watch))
+    # A source that has returned is fenced at once, but a site that does not answer must not delay the databases.
+    fencing = BackgroundCalls({"servers": servers.survey})
+    try:
+        command, code = _recover_services(console, deployed, options)
+    except GovcloudError:
+        fencing.collect(None)
+        raise
+    fencing.collect(None)
+    command.result.whole_servers, own_code = servers.document, servers.run(command.running_sites)
+    return command.result.emit(console, code or own_code)
+
+
+def _require_valid_options(console: Console, options: RecoverOptions) -> None:
+    chosen = "--application" if options.applications else "--site"
+    for one, other, is_given in (
+        ("--watch", "--json", options.watch and console.as_json),
+        ("--watch", chosen, options.watch and options.names_servers),
+        ("--alone", chosen, options.alone and options.names_servers),
+    ):
+        if is_given:
+            what = Text(f"{one} cannot be combined with {other}", f"{one} 与 {other} 不能同时使用")
+            raise WrongUsage(what, code="options-conflict")
+    if options.at and not options.names_servers:
+        what = Text("--at requires --application or --site", "--at 须与 --application 或 --site 一起使用")
+        raise WrongUsage(what, code="option-dependency-missing")
+
+
+def _recover_services(console: Console, deployed: DeployedCloud, options: RecoverOptions) -> tuple[RecoverCommand, int]:
+    from dr_drills.repair.observe import CloudInspector
+
+    command = RecoverCommand(console, options, CloudInspector(deployed, find_lab))
     if command.stop_drills() and not options.plan_only:
         command.resume_unless_locked()
-    return command.result.emit(console, command.run())
+    return command, command.run()
 
 
 class RecoverCommand:
@@ -99,7 +133,7 @@ class RecoverCommand:
         self._plan_code = 0
         self._shown: list[Text] = []
         self._refusals = 0
-        self.result = RecoverResult()
+        self.result, self.running_sites = RecoverResult(), set[str]()
 
     def stop_drills(self) -> bool:
         """Stop the drills that are running on any machine, and return whether none is running now.
@@ -342,6 +376,7 @@ class RecoverCommand:
     def _diagnose(self) -> CloudDiagnosis:
         diagnosis = inspect_cloud(self._inspector, self._options)
         result, clients = self.result, diagnosis.state.clients
+        self.running_sites = {one.host.site for one in diagnosis.state.hosts if one.report}
         self._progress.record_observation(diagnosis.state, diagnosis.findings, time.monotonic())
         result.services = output.describe_services(diagnosis.assessment, clients)
         result.way_out = output.describe_recovery_plan(diagnosis.assessment)

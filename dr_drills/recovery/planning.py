@@ -111,7 +111,7 @@ def plan_recovery(
         name for name, diagnosis in plans.items() if (diagnosis.kind, diagnosis.case) == (first.kind, first.case)
     )
     planned = _plan_request(tools, states, same, PlanRequest(first.kind, first.case))
-    approvers = _list_approvers(tools.deployed) if planned.needs_second_person else ()
+    approvers = list_approvers(tools.deployed) if planned.needs_second_person else ()
     if first.kind not in LOSSY_PLANS:
         return RecoveryAssessment(diagnoses, planned, None, approvers, states)
     loss = _estimate_data_loss(tools, same, first.case.to)
@@ -231,7 +231,7 @@ def _estimate_data_loss(tools: FailoverTools, services: tuple[str, ...], site: s
     return loss.withdraw_proofs([name for name in services if may_have_served_alone(runs, name, site)])
 
 
-def _list_approvers(deployed: DeployedCloud) -> tuple[str, ...]:
+def list_approvers(deployed: DeployedCloud) -> tuple[str, ...]:
     """Return the approvers, other than the operator, whose signature would be accepted now.
 
     Returns none if the approvers list is unusable; that error is reported later, when the recovery is executed.

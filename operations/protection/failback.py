@@ -85,25 +85,26 @@ class ServerReturn:
             )
 
     def _connect_to_project(self) -> SiteApi:
-        project = self.server.project
+        project, why = self.server.project, Text("its login is bound to another project", "其登录绑定于其他项目")
         try:
-            api = connect_to_site(self.fleet.cloud, self.server.site, project)
-            choose_flavor(api, self.original)
+            if (api := connect_to_site(self.fleet.cloud, self.server.site, project)).project_id == project:
+                return api
+        except SiteUnreachable:
+            raise
         except GovcloudError as error:
-            if isinstance(error, SiteUnreachable | GateRefused):
-                raise
-            grant = f"openstack role add --user ACCOUNT --project {project} member"
-            raise self._refuse(
-                Text(
-                    f"the account of clouds.yaml cannot work in the server's project: {error.what.en}",
-                    f"clouds.yaml 中的账户无法在该服务器的项目中操作：{error.what.zh}",
-                ),
-                Text(f"give it a role there: {grant}", f"请为其授予角色：{grant}"),
-            ) from error
-        return api
+            why = error.what
+        grant = f"openstack role add --user ACCOUNT --project {project} member"
+        raise self._refuse(
+            Text(
+                f"the account of clouds.yaml cannot work in the server's project: {why.en}",
+                f"clouds.yaml 中的账户无法在该服务器的项目中操作：{why.zh}",
+            ),
+            Text(f"log in with a password, and grant a role: {grant}", f"请用口令登录，并授予角色：{grant}"),
+        )
 
     def _require_room(self) -> None:
         """The stopped server still counts against its project's quota."""
+        choose_flavor(self.tenant, self.original)
         limits = self.tenant.send(NOVA, "GET", "/limits")["limits"]["absolute"]
         for name, maximum, used, needed in (
             ("instances", "maxTotalInstances", "totalInstancesUsed", 1),

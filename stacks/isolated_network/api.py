@@ -46,8 +46,7 @@ class OpenStackSiteApi:
 
     def __init__(self, site: str, entry: str, timeout_s: float, project: str = "") -> None:
         self.site = site
-        own = self._call(lambda: connect(entry, max(timeout_s, MIN_TIMEOUT_S)))
-        self._connection = self._call(lambda: own.connect_as(project_id=project)) if project else own
+        self._connection = self._call(lambda: connect(entry, max(timeout_s, MIN_TIMEOUT_S), project))
 
     @property
     def project_id(self) -> str:

@@ -79,7 +79,7 @@ def test_dr_ahead_compares_the_dr_replica_with_the_chosen_copy(monkeypatch, to, 
     """By default the DR replica is the chosen one."""
     monkeypatch.setattr("dr_drills.recovery.planning._plan_request", build_plan)
     monkeypatch.setattr("dr_drills.recovery.planning._estimate_data_loss", lambda *_: None)
-    monkeypatch.setattr("dr_drills.recovery.planning._list_approvers", lambda _: ())
+    monkeypatch.setattr("dr_drills.recovery.planning.list_approvers", lambda _: ())
     states = {SERVICE: observe(Postgresql(), "stale", "newest")}
 
     assert plan_recovery(TOOLS, states, to, lambda _, kind: kind is not PlanKind.RESTART).dr_ahead == {

@@ -48,7 +48,7 @@ def test_every_situation_fits_100_columns_in_the_same_order(cloud, lang):
 def test_missing_approval_prints_the_commands_that_get_one(cloud, monkeypatch, as_json):
     """With --json they are in the error, which is all that is printed. The operator's options are kept."""
     city = cloud("city-lost")
-    city.deployed.cloud = SimpleNamespace(sites=(*CITY, DR))
+    city.deployed.cloud = SimpleNamespace(departments={}, sites=(*CITY, DR))
 
     def refuse(*_):
         raise GateRefused(SILENT, code="approval-required")

@@ -55,7 +55,9 @@ class FakeInspector:
         self.warnings: tuple[CheckResult, ...] = ()
         self.served: Tristate | None = None
         state_directory = get_state_directory("city", {"GOVCLOUD_HOME": str(home)})
-        self.deployed = SimpleNamespace(path=PATH, home=state_directory, fleet=Fleet(()))
+        self.deployed = SimpleNamespace(
+            path=PATH, home=state_directory, fleet=Fleet(()), cloud=SimpleNamespace(departments={})
+        )
         self.tools = SimpleNamespace(deployed=self.deployed)
         self.hosts = self.nova = self
         self.drills: list[str] = []
@@ -66,7 +68,7 @@ class FakeInspector:
         monkeypatch.setattr(recover, "time", SimpleNamespace(monotonic=lambda: self.now, sleep=self.sleep))
         monkeypatch.setattr(planning, "_plan_request", build_plan)
         monkeypatch.setattr(planning, "_estimate_data_loss", lambda *_: DataLossEstimate(NEWEST, 10.0))
-        monkeypatch.setattr(planning, "_list_approvers", lambda _: ("li.na",))
+        monkeypatch.setattr(planning, "list_approvers", lambda _: ("li.na",))
 
     def observe(self) -> CloudState:
         state = self.model.observe()
