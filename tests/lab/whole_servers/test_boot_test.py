@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.lab.whole_servers.estate import DEPARTMENT, TARGET, Estate, open_estate
+from tests.lab.whole_servers.estate import DEPARTMENT, LAB_MARKS, TARGET, Estate, open_estate
 
-pytestmark = [pytest.mark.lab, pytest.mark.extended, pytest.mark.timeout(1800)]
+pytestmark = [*LAB_MARKS, pytest.mark.extended, pytest.mark.timeout(1800)]
 
 REGISTRY = ("--application", f"{DEPARTMENT}-registry")
 LIMIT_S = 900
