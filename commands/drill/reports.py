@@ -12,8 +12,9 @@ from commands.drill.applications import build_application_tables
 from commands.drill.summary import print_incident
 from govcloud.console import Console, Table
 from govcloud.errors import AnswerNo, GovcloudError, InputInvalid, OutsideFailed
-from govcloud.text import Text
+from govcloud.text import NOTHING, Text
 from govcloud.times import parse_time_zone
+from govcloud.wrapping import MAX_WIDTH
 from topology.language.labels import VERDICTS
 
 if TYPE_CHECKING:
@@ -164,14 +165,15 @@ def _read_key_fingerprint(path: Path) -> str:
 
 def find_run_folder(run: str) -> Path:
     """Return the directory of a drill or restore run, given its path or ID. Raise InputInvalid unless one matches."""
-    from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER
+    from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER, SERVER_RUNS_FOLDER
     from govcloud.home import get_state_directory, get_state_root, list_local_clouds
 
     named = Path(run)
     if named.is_dir():
         return named
     homes = (get_state_directory(cloud, os.environ) for cloud in list_local_clouds(get_state_root(os.environ)))
-    folders = (home.folder / kind / run for home in homes for kind in (DRILLS_FOLDER, RESTORES_FOLDER))
+    kinds = (DRILLS_FOLDER, RESTORES_FOLDER, SERVER_RUNS_FOLDER)
+    folders = (home.folder / kind / run for home in homes for kind in kinds)
     found = [folder for folder in folders if named.name == run and folder.is_dir()]
     if len(found) != 1:
         raise InputInvalid(
@@ -187,6 +189,8 @@ def find_run_folder(run: str) -> Path:
 
 def report_tables(shown: ShowReportResult) -> Iterator[Table]:
     """Yield the table of pass/fail rules with their results and, for a drill, the tables of steps and outages."""
+    from dr_drills.evidence.report.whole_servers import list_sections
+
     report = shown.report
     title = Text(f"{report['run']}: {report['verdict']}", f"{report['run']}：{VERDICTS[report['verdict']].zh}")
     rows = report["reasons"]
@@ -196,6 +200,9 @@ def report_tables(shown: ShowReportResult) -> Iterator[Table]:
         title,
     )
     if "restore" in report:
+        return
+    if "whole_servers" in report:
+        yield from (Table((NOTHING, name), tuple(found), max_width=MAX_WIDTH) for name, found in list_sections(report))
         return
     if "incident" in report:  # Its test clients started after the failure.
         yield Table(_STEP_COLUMNS, tuple(_step_row(row) for row in report["steps"]))

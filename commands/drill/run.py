@@ -174,13 +174,15 @@ def warn_active_faults(cloud: DeployedCloud) -> None:
 
 
 def show_history(console: Console, path: Path) -> int:
-    """Show a cloud's past drill runs, and the automatic failovers that its failover agents have recorded in etcd."""
+    """Show a cloud's past runs, and the automatic failovers that its failover agents have recorded in etcd."""
     from dr_drills.drills.remote_journals import fetch_failovers
     from dr_drills.drills.runs import get_drills_directory, list_runs
+    from dr_drills.evidence.report.history import SERVER_RUNS_FOLDER
     from playbooks.controller.deployed_cloud import open_cloud
 
     deployed = open_cloud(path, console.note)
-    found, failovers = list_runs(get_drills_directory(deployed.home)), fetch_failovers(deployed)
+    found = list_runs(get_drills_directory(deployed.home), deployed.home.folder / SERVER_RUNS_FOLDER)
+    failovers = fetch_failovers(deployed)
     console.print_document({"ok": True, "exit_code": 0, "runs": run_rows(found), "failovers": failovers})
     console.print_table(run_table(found))
     if failovers:

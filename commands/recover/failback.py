@@ -103,3 +103,5 @@ def print_move(console: Console, result: MoveResult, states: Sequence[ServerStat
     say_lines(console, build_section(Text("For the network team", "请网络团队执行"), lines))
     if result.journal:
         console.say(Text(f"journal: {result.journal}", f"日志：{result.journal}"))
+        show = f"govcloud report show {result.journal.parent.name}"
+        console.say(Text(f"report: {show}", f"报告：{show}"))

@@ -65,9 +65,9 @@ def generate_run_name(scenario: str, now: datetime | None = None) -> str:
     return f"{scenario}-{(now or datetime.now(UTC)):%Y%m%dT%H%M%SZ}"
 
 
-def list_runs(folder: Path) -> tuple[RecordedRun, ...]:
-    """Return all drill and recovery runs recorded in a directory, oldest first."""
-    return _sort_by_start(_read_run(path.parent) for path in folder.glob(f"*/{JOURNAL}"))
+def list_runs(*folders: Path) -> tuple[RecordedRun, ...]:
+    """Return all drill and recovery runs recorded in the directories, oldest first."""
+    return _sort_by_start(_read_run(path.parent) for folder in folders for path in folder.glob(f"*/{JOURNAL}"))
 
 
 def list_incident_journals(folder: Path) -> tuple[RecordedRun, ...]:

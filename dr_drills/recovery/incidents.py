@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any
 
 from dr_drills.drills.active_run import RunResult, hold_drill_lock
@@ -30,7 +30,9 @@ from govcloud.interrupts import allow_interrupts
 from govcloud.text import Text
 from inventories.components import DATABASE_COMPONENTS
 from stacks.rollout.recovery_lock import RECOVER_COMMAND
-from topology.planning.cluster_state import Tristate
+from topology.derived.whole_servers import list_protected_applications
+from topology.model import Cloud
+from topology.planning.cluster_state import ClusterState, Tristate
 from topology.planning.recovery import diagnose_service
 from topology.planning.steps import PlanKind
 
@@ -61,7 +63,15 @@ def build_incident_facts(planned: PlannedRun, seen_down: dict[str, float]) -> di
         ],
         # A failback sees a waiver that never reached the DR site, or the machine that promoted it.
         "waived": [name for name in services if states[name].has_city_waiver],
+        "copied": list_cut_off_applications(planned.deployed.cloud, states.values()),
     }
+
+
+def list_cut_off_applications(cloud: Cloud, states: Iterable[ClusterState]) -> list[str]:
+    """Return the applications that are copied whole from a site at which no host answers."""
+    sites = [pair for state in states for pair in state.sites.items()]
+    lost = {name for name, _ in sites} - {name for name, site in sites if site.reached is Tristate.YES}
+    return [one.name for one in list_protected_applications(cloud) if lost.intersection(one.sources)]
 
 
 def may_have_served_alone(runs: Sequence[RecordedRun], service: str, successor: str) -> bool:

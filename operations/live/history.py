@@ -17,13 +17,14 @@ from dr_drills.evidence.journal.heads import read_head
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import read_intact_prefix, verify_journal
 from dr_drills.evidence.report.files import REPORT_JSON
-from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER
+from dr_drills.evidence.report.history import DRILLS_FOLDER, RESTORES_FOLDER, SERVER_RUNS_FOLDER
 from dr_drills.evidence.report.incident import build_incident
 from dr_drills.evidence.report.restores import build_restore_report
+from dr_drills.evidence.report.whole_servers import TITLES, build_server_report, is_server_run
 from dr_drills.evidence.report.words import FLOW_RUNS, RESTORES
 from govcloud.errors import GovcloudError
 from govcloud.home import StateDirectory
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from health.status.cloud import StatusTarget
 from operations.live.journals import FollowedRun
 
@@ -64,7 +65,7 @@ class HistoryReader:
 
     def read(self, target: StatusTarget, runs: Sequence[FollowedRun]) -> RunHistory:
         home, ended = target.workspace.home, [run for run in runs if run.record.ended or run.is_damaged]
-        folders = (DRILLS_FOLDER, RESTORES_FOLDER, ISOLATED_FAILOVERS_FOLDER)
+        folders = (DRILLS_FOLDER, RESTORES_FOLDER, ISOLATED_FAILOVERS_FOLDER, SERVER_RUNS_FOLDER)
         reports = [file.stat().st_mtime_ns for name in folders for file in (home.folder / name).glob("*/report.*")]
         version = target.workspace.digest, [run.record.events[-1].digest for run in ended], reports
         if version != self._version:
@@ -101,16 +102,23 @@ def _list_other_runs(home: StateDirectory) -> Iterator[PastRun]:
     for test in read_isolated_failovers(home):
         title = Text("Drill: isolated test failover", "演练：隔离切换测试")
         yield PastRun(test.run, title, test.began, test.verdict, targets=(test.site,))
-    for file in (home.folder / RESTORES_FOLDER).glob(f"*/{REPORT_JSON}"):
+    restores = (home.folder / RESTORES_FOLDER).glob(f"*/{REPORT_JSON}")
+    for file in (*restores, *(home.folder / SERVER_RUNS_FOLDER).glob(f"*/{JOURNAL}")):
         with suppress(OSError, ValueError, LookupError, TypeError, GovcloudError):  # one must not hide the others
-            yield _describe_restore(file.parent)
+            yield _describe_other_run(file.parent)
 
 
-def _describe_restore(folder: Path) -> PastRun:
+def _describe_other_run(folder: Path) -> PastRun:
     """Take the verdict from the journal, because report.json may have been edited."""
     raw = (folder / JOURNAL).read_bytes()
-    report = build_restore_report(read_intact_prefix(raw), verify_journal(raw, read_head(folder / HEAD)), ())
-    title = Text(*(f"{words} · {report['service']}" for words in (RESTORES | FLOW_RUNS)[report["restore"]]))
+    events, findings = read_intact_prefix(raw), verify_journal(raw, read_head(folder / HEAD))
+    if is_server_run(events):
+        report = build_server_report(events, findings)
+        kind, names = TITLES[report["scenario"]], {one["application"]: None for one in report["whole_servers"]}
+    else:
+        report = build_restore_report(events, findings, ())
+        kind, names = (RESTORES | FLOW_RUNS)[report["restore"]], {report["service"]: None}
+    title = Text(*map(" · ".join, zip(kind, abbreviate_names(names), strict=True)))
     reasons = [one for one in report["reasons"] if one["verdict"] != "pass"]
     return PastRun(
         folder.name, title, datetime.fromisoformat(report["began"]), report["verdict"], folder, reasons=reasons

@@ -24,7 +24,12 @@ from operations.protection.failover import (
     compute_bandwidth,
     make_point,
 )
-from operations.protection.failover_journal import FailoverJournal, fence_returned_source, record_run
+from operations.protection.failover_journal import (
+    FailoverJournal,
+    build_server_entry,
+    fence_returned_source,
+    record_run,
+)
 from operations.protection.failover_plan import ONE_WAY, ServerState
 from operations.protection.movers import MoverFleet
 from playbooks.host.disks.calls import Disk, Lease, RequireLease
@@ -236,7 +241,10 @@ def plan_failback(fleet: MoverFleet, application: str) -> list[ServerReturn]:
 
 def fail_back(fleet: MoverFleet, returns: Sequence[ServerReturn], show: ShowProgress, result: MoveResult) -> None:
     """Run a failback. Raises GovcloudError; `result` has what was done. It can be killed, and planned again."""
-    with record_run(fleet.deployed, "failback") as run, ExitStack() as stack:
+    servers = [
+        build_server_entry(one.server, one.state.name, "failback" if one.has_data else "give-up") for one in returns
+    ]
+    with record_run(fleet.deployed, "failback", servers) as run, ExitStack() as stack:
         result.journal, leases = run.path, {}
         for one in returns:
             mover = stack.enter_context(fleet.use(one.server.site, one.server.application.department))

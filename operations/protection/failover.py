@@ -27,7 +27,7 @@ from govcloud.parallel import BackgroundCalls
 from govcloud.polling import poll
 from govcloud.text import Text
 from inventories.protected_servers import ProtectedServer
-from operations.protection.failover_journal import FailoverJournal, read_used_approvals, record_run
+from operations.protection.failover_journal import FailoverJournal, describe_start, read_used_approvals, record_run
 from operations.protection.failover_plan import FailoverPlan, Start, order_servers
 from operations.protection.movers import MoverFleet, find_external_network
 from operations.protection.replicate import replicate_server
@@ -166,7 +166,8 @@ def fail_over(
     """Run a plan. Raises GovcloudError; `result` has what was done."""
     content, began = plan.build_content(fleet.deployed.digest), time.monotonic()
     facts = {"plan": content, "plan_sha256": hash_plan(content), "witnesses": signed.witnesses}
-    with record_run(fleet.deployed, "failover", **facts) as run:
+    refused = [text._asdict() for text in plan.describe_refusals()]
+    with record_run(fleet.deployed, "failover", map(describe_start, plan.starts), refused=refused, **facts) as run:
         result.journal = run.path
         if signed.approval:
             run.journal.append(EventKind.APPROVAL, "second-person", **signed.approval.document())

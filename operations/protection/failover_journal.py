@@ -1,17 +1,17 @@
-"""The journals of the failovers and failbacks of whole servers, and the fence that every such command renews.
+"""The journals and reports of the failovers and failbacks of whole servers, and the fence that each renews.
 
 They are evidence. A command resumes from what the sites show, so it needs no journal of another machine.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from threading import Event
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from dr_drills.evidence.approvals.operator_identity import get_operator_name
 from dr_drills.evidence.journal.event import EventKind
@@ -20,9 +20,13 @@ from dr_drills.evidence.journal.head_archive import list_head_archives
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.replication import ReplicationTargets
 from dr_drills.evidence.journal.verify import read_intact_prefix
+from dr_drills.evidence.report.files import write_report
+from dr_drills.evidence.report.history import SERVER_RUNS_FOLDER
+from dr_drills.evidence.report.whole_servers import judge_finished_run
 from govcloud.errors import GateRefused, GovcloudError
 from govcloud.locks import hold_cloud_lock
 from govcloud.text import Text
+from govcloud.times import name_time_zone
 from inventories.protected_servers import ProtectedServer
 from operations.protection.movers import MoverFleet
 from playbooks.controller.deployed_cloud import DeployedCloud
@@ -31,7 +35,9 @@ from stacks.recovery_points.failover_site import FailoverSite
 from stacks.recovery_points.fencing import fence_server, list_unfenced
 from stacks.store.sharing import hold_shared_state_for_recovery
 
-FOLDER = "server-failovers"
+if TYPE_CHECKING:
+    from operations.protection.failover_plan import Start
+
 STEPS = {
     "copy": Text("making a recovery point", "正在创建恢复点"),
     "stop": Text("locking and shutting down the server at {source}", "正在锁定并关闭 {source} 的服务器"),
@@ -65,19 +71,49 @@ class FailoverJournal:
         self.journal.append(EventKind.STEP_DONE, action, **facts)
 
 
+def build_server_entry(server: ProtectedServer, name: str, action: str) -> dict[str, Any]:
+    """Return what the report needs to know about a server of a run."""
+    application = {"application": server.application.name, "rpo_s": server.application.rpo_s}
+    return {"id": server.id, "name": name, "site": server.site, "action": action, **application}
+
+
+def describe_start(start: Start) -> dict[str, Any]:
+    """Return a server of a failover, with its point and the times that bound its lost writes."""
+    state, point, failover = start.state, start.point, start.state.failover
+    taken, since = point.manifest.taken.isoformat(), failover and failover.since.isoformat()
+    ran_at = max((one.manifest.taken for one in state.points if not one.manifest.was_stopped), default=None)
+    return build_server_entry(start.server, state.name, start.kind) | {
+        **({} if start.kind == "move" else {"point": point.id, "taken": taken}),
+        "tested": state.judge_test(replace(point, notes={}) if start.kind == "move" else point),
+        "kept_until": since if start.kind == "restart" else taken,
+        "ran_at": ran_at and ran_at.isoformat(),
+        "recorded_at": since if start.kind == "resume" else None,
+        "had_copy": bool(failover and failover.is_at_target and start.kind == "point"),
+    }
+
+
 @contextmanager
-def record_run(deployed: DeployedCloud, kind: str, **facts: Any) -> Iterator[FailoverJournal]:
+def record_run(
+    deployed: DeployedCloud, kind: str, servers: Iterable[dict[str, Any]], **facts: Any
+) -> Iterator[FailoverJournal]:
     """Journal a run. It takes no lock of the cloud, so that a long copy cannot block the recovery of a database."""
     home, run = deployed.home, f"{kind}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
     facts |= {"cloud": home.cloud, "operator": get_operator_name(), "topology_sha256": deployed.digest}
+    facts |= {"scenario": kind, "whole_servers": [*servers], "time_zone": name_time_zone(deployed.cloud.time_zone)}
     heads = ReplicationTargets.from_clusters((), list_head_archives(deployed.cloud, home))
-    with Journal.begin(home.folder / FOLDER / run, run, facts, targets=heads) as journal:
+    with Journal.begin(home.folder / SERVER_RUNS_FOLDER / run, run, facts, targets=heads) as journal:
         try:
             yield FailoverJournal(deployed, journal)
         except GovcloudError as error:
-            journal.append(EventKind.RUN_ENDED, "", verdict="fail", error=error.document("en"))
+            _end_run(journal, verdict="fail", error={"code": error.code, "en": error.say("en"), "zh": error.say("zh")})
             raise
-        journal.append(EventKind.RUN_ENDED, "", verdict="pass")
+        _end_run(journal, verdict=str(judge_finished_run(journal.events)))
+
+
+def _end_run(journal: Journal, **result: Any) -> None:
+    journal.append(EventKind.RUN_ENDED, "", **result)
+    with suppress(OSError):  # it must not fail a recovery, and `report show` needs only the journal
+        write_report(journal.folder, journal.flush())
 
 
 def share_journals(deployed: DeployedCloud) -> None:
@@ -92,9 +128,10 @@ def share_journals(deployed: DeployedCloud) -> None:
 
 def read_used_approvals(deployed: DeployedCloud) -> set[str]:
     """Return the approvals of the failovers that finished. That of an interrupted one is needed to repeat it."""
-    runs = (read_intact_prefix(file.read_bytes()) for file in (deployed.home.folder / FOLDER).glob(f"*/{JOURNAL}"))
-    passed = (events for events in runs if events and events[-1].data.get("verdict") == "pass")
-    return {event.data["statement"] for events in passed for event in events if event.kind == EventKind.APPROVAL}
+    files = (deployed.home.folder / SERVER_RUNS_FOLDER).glob(f"*/{JOURNAL}")
+    runs = (read_intact_prefix(file.read_bytes()) for file in files)
+    done = (one for one in runs if one and one[-1].kind == EventKind.RUN_ENDED and "error" not in one[-1].data)
+    return {event.data["statement"] for events in done for event in events if event.kind == EventKind.APPROVAL}
 
 
 def fence_returned_source(fleet: MoverFleet, server: ProtectedServer, point: RecoveryPoint) -> bool:
@@ -104,7 +141,8 @@ def fence_returned_source(fleet: MoverFleet, server: ProtectedServer, point: Rec
     # A failback changes the phase before it starts a server. Reading the phase last therefore spares that server.
     if not unfenced or not (failover := target.read_failover(server.id)) or not failover.is_at_target:
         return False
-    with record_run(fleet.deployed, "fence") as run, run.step("fence", server, servers=unfenced):
+    facts = build_server_entry(server, f"{server.label} ({point.manifest.server.name})", "fence")
+    with record_run(fleet.deployed, "fence", [facts]) as run, run.step("fence", server, servers=unfenced):
         for one in unfenced:
             fence_server(api, one)
     return True

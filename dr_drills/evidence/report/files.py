@@ -18,7 +18,7 @@ from dr_drills.evidence.journal.file import HEAD
 from dr_drills.evidence.journal.heads import read_head, write_json_atomically, write_text_atomically
 from dr_drills.evidence.journal.local import JOURNAL
 from dr_drills.evidence.journal.verify import JournalFinding, JournalHead, read_intact_prefix, verify_journal
-from dr_drills.evidence.report import restores
+from dr_drills.evidence.report import restores, whole_servers
 from dr_drills.evidence.report.assemble import build_drill_report
 from dr_drills.evidence.report.page import render_report_html
 from dr_drills.evidence.report.record import FIRST_REVISION, RULES_REVISION, RunRecord
@@ -64,7 +64,7 @@ _EARLIER_ZONES = ("UTC", "UTC+08:00")
 def derive_report(
     folder: Path, copies: Iterable[str] = (), head: JournalHead | None = None, revision: int = RULES_REVISION
 ) -> dict[str, Any]:
-    """Build the JSON report of a drill or restore from its journal. Raises InputInvalid if there is no journal.
+    """Build the JSON report of a run from its journal. Raises InputInvalid if there is no journal.
 
     The journal is checked against the hash of its last event in head.json, or against `head` if that file is missing.
     """
@@ -77,6 +77,8 @@ def derive_report(
     ]
     if restores.is_restore(events):
         document = restores.build_restore_report(events, findings, copies)
+    elif whole_servers.is_server_run(events):
+        document = whole_servers.build_server_report(events, findings, copies)
     else:
         application_attempts = read_run_attempts(folder, APPLICATION_ATTEMPTS_FILE)
         document = build_drill_report(

@@ -38,7 +38,7 @@ def predict_step_durations(documents: Iterable[Mapping[str, JSON]]) -> dict[str,
     }
 
 
-DRILLS_FOLDER, RESTORES_FOLDER = "drills", "restores"
+DRILLS_FOLDER, RESTORES_FOLDER, SERVER_RUNS_FOLDER = "drills", "restores", "server-failovers"
 REPORT_FILE = "report.json"
 
 

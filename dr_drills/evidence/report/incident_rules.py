@@ -10,7 +10,7 @@ from dr_drills.evidence.report.incident_runs import IncidentRun
 from dr_drills.evidence.report.incident_text import describe_loss, describe_outage
 from dr_drills.evidence.report.record import RunRecord
 from dr_drills.evidence.report.rule_result import RuleResult
-from govcloud.text import Text, join_texts
+from govcloud.text import MAX_CHOICES, Text, abbreviate_names, join_texts
 from health.verdicts import Verdict, combine_verdicts
 
 Reason = dict[str, Any]
@@ -22,6 +22,10 @@ RENAMED_RULES = {
     "R01": ("R20", Text("Service returned within the RTO during this run.", "本次执行期间业务在 RTO 目标之内恢复。")),
     "R02": ("R21", Text("The test writes made during this run were kept.", "本次执行期间的测试写入均未丢失。")),
 }
+COPIED_RULE = "R22"
+_COPIED_REQUIREMENT = Text(
+    "No server that is copied whole was at an unreachable site.", "不可达的中心没有整机复制的服务器。"
+)
 _COMPLETED = Text("all phases completed", "已执行到最后阶段")
 
 
@@ -37,7 +41,19 @@ def judge_incident(record: RunRecord, reasons: Sequence[Reason]) -> list[Reason]
         _judge_services(incident, judge).document(rule, requirements[rule])
         for rule, judge in (("R01", _judge_outage), ("R02", _judge_loss))
     ]
-    return [*judged, *_select_drill_reasons(record, reasons)]
+    return [*judged, *_judge_copied_servers(incident), *_select_drill_reasons(record, reasons)]
+
+
+def _judge_copied_servers(incident: Figures) -> Iterator[Reason]:
+    """The evidence is that of the databases, so it cannot pass for servers that the same failure may have stopped."""
+    if copied := sorted({name for run in incident["runs"] for name in run.get("copied", ())}):
+        names = abbreviate_names(copied, MAX_CHOICES)
+        text = Text(
+            f"the outage and data loss here leave out the servers of {names.en}, which may be down and may have lost "
+            "writes; their failover has its own report",
+            f"此处的中断时间和数据丢失不含 {names.zh} 的服务器，它们可能已中断并丢失写入；其切换另有报告",
+        )
+        yield RuleResult(Verdict.UNKNOWN, text).document(COPIED_RULE, _COPIED_REQUIREMENT)
 
 
 def _select_drill_reasons(record: RunRecord, reasons: Sequence[Reason]) -> Iterator[Reason]:
@@ -62,13 +78,13 @@ def _judge_services(incident: Figures, judge: Callable[[Figures, IncidentRun], R
 
 
 def _judge_outage(figures: Figures, run: IncidentRun) -> RuleResult:
-    verdict = _compare_bounds(figures["outage"], run["rto_s"])
+    verdict = compare_bounds(figures["outage"], run["rto_s"])
     return RuleResult(verdict, _add_limit(describe_outage(figures), run["rto_s"]))
 
 
 def _judge_loss(figures: Figures, run: IncidentRun) -> RuleResult:
     loss, limit = figures["loss"], run["rpo_s"]
-    verdict, text = _compare_bounds(loss, limit), _add_limit(describe_loss(figures), limit)
+    verdict, text = compare_bounds(loss, limit), _add_limit(describe_loss(figures), limit)
     if loss["transactions"] and verdict is not Verdict.PASS:
         if not run["may_lose_data"]:
             # A primary commits locally before its synchronous standby answers, and acknowledges only afterwards.
@@ -78,7 +94,7 @@ def _judge_loss(figures: Figures, run: IncidentRun) -> RuleResult:
     return RuleResult(verdict, text)
 
 
-def _compare_bounds(bounds: Figures, limit: float) -> Verdict:
+def compare_bounds(bounds: Figures, limit: float) -> Verdict:
     if bounds["low_s"] is not None and bounds["low_s"] > limit:
         return Verdict.FAIL
     return Verdict.PASS if bounds["high_s"] is not None and bounds["high_s"] <= limit else Verdict.UNKNOWN

@@ -65,6 +65,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
         "lossless": facts.get("stated_loss", {}).get("lossless"),
         "at_two_sites": facts["incident"].get("at_two_sites"),
         "waived": facts["incident"].get("waived"),
+        "copied": facts["incident"].get("copied"),
         "contained": {
             event.data["service"]: event.data["contained"]
             for event in record.select_events(EventKind.STEP_DONE)
@@ -89,7 +90,7 @@ def _extract_run(record: RunRecord) -> IncidentRun:
         "hosts": readings.get(BEFORE, {}).get("hosts", []),
         "returned": readings.get(AFTER, {}).get("services", {}),
         "ends_incident": _ends_incident(record),
-        "decisions": list(_list_decisions(record)),
+        "decisions": list(list_decisions(record)),
     }
 
 
@@ -116,7 +117,7 @@ def _find_first_write(record: RunRecord, service: str) -> float | None:
     return round(max(times), 3) if times else None
 
 
-def _list_decisions(record: RunRecord) -> Iterator[dict[str, Any]]:
+def list_decisions(record: RunRecord) -> Iterator[dict[str, Any]]:
     def build(at: str, who: object, role: str, what: Text) -> dict[str, Any]:
         run = record.facts["run"]
         return {"at": format_time(parse_time(at)), "who": who, "role": role, "run": run, **what._asdict()}

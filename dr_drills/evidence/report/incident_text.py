@@ -28,7 +28,7 @@ def format_utc(at: str, *, rounds_up: bool = False) -> str:
     return f"{moment:%Y-%m-%d %H:%M:%S} UTC"
 
 
-def _describe_duration(figures: Mapping[str, Any]) -> Text:
+def describe_duration(figures: Mapping[str, Any]) -> Text:
     """Return the bounds `low_s` and `high_s` in whole seconds. `low_s` must be known."""
     low, high = math.floor(figures["low_s"]), figures["high_s"]
     if high is None:
@@ -41,7 +41,7 @@ def describe_outage(incident: Incident) -> Text:
     outage = incident["outage"]
     if outage["low_s"] is None:
         return _NOT_RECORDED
-    text = _describe_duration(outage)
+    text = describe_duration(outage)
     if outage["ended_latest"] is None:
         return join_texts(text, Text("no write has been acknowledged since", "此后尚无写入获得确认"))
     return text
@@ -50,7 +50,7 @@ def describe_outage(incident: Incident) -> Text:
 def describe_loss(incident: Incident) -> Text:
     """Say which writes are or may be lost. This also accepts an entry of the incident's `services`."""
     loss = incident["loss"]
-    count, span = loss["transactions"], _describe_span(loss)
+    count, span = loss["transactions"], describe_span(loss)
     if loss.get("at_two_sites"):
         return Text(
             "none: 0 acknowledged writes are lost, because each commit waited for a second site; "
@@ -68,7 +68,7 @@ def describe_loss(incident: Incident) -> Text:
     )
 
 
-def _describe_span(loss: Mapping[str, Any]) -> Text:
+def describe_span(loss: Mapping[str, Any]) -> Text:
     if loss["from"] is None:
         return Text(" from before the failure", "故障之前的")
     start = format_utc(loss["from"])

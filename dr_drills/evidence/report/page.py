@@ -15,6 +15,7 @@ from dr_drills.evidence.report import incident_text, words
 from dr_drills.evidence.report.bounds import summarize_outages
 from dr_drills.evidence.report.site_map import BOX_H, BOX_W, build_site_map
 from dr_drills.evidence.report.timeline import LABEL_COLUMN_WIDTH, PHASE_H, WIDTH, build_timeline_panels
+from dr_drills.evidence.report.whole_servers import list_sections
 from govcloud.text import Text
 from govcloud.times import format_offset, format_time, localize_times, parse_time_zone
 
@@ -42,6 +43,8 @@ def render_report_html(document: Mapping[str, Any], zone: tzinfo | None = None, 
     }
     if "restore" in document:
         page = TEMPLATES.get_template("restore.html").render(context)
+    elif "whole_servers" in document:
+        page = TEMPLATES.get_template("whole_servers.html").render(context, sections=list(list_sections(document)))
     else:
         page = TEMPLATES.get_template("report.html").render(
             context,

@@ -8,6 +8,7 @@ from typing import Any
 from dr_drills.evidence.journal.event import Event, EventKind
 from dr_drills.evidence.journal.verify import JournalFinding
 from dr_drills.evidence.report.assemble import build_chain_section
+from dr_drills.evidence.report.rule_result import RuleResult
 from govcloud.errors import AnswerNo, InputInvalid, OutcomeUnknown, OutsideFailed
 from govcloud.text import Text
 from health.verdicts import Verdict, combine_verdicts
@@ -53,7 +54,7 @@ def build_restore_report(
         *_check_tables(state, first.data["restore"]),
         *_check_files(state, first.data["restore"]),
         *_check_changes(state),
-        _check_journal(findings),
+        ("B04", *check_journal(findings)),
     ]
     return {
         "format": REPORT_FORMAT,
@@ -120,10 +121,8 @@ def _check_changes(state: Mapping[str, Any]) -> Iterator[RestoreRuleResult]:
         yield "B03", verdict, Text(f"{done} of {len(begun)} changes completed", f"{len(begun)} 项中已完成 {done} 项")
 
 
-def _check_journal(findings: Sequence[JournalFinding]) -> RestoreRuleResult:
+def check_journal(findings: Sequence[JournalFinding]) -> RuleResult:
     first = min(findings, key=lambda finding: finding.verdict is not Verdict.FAIL, default=None)
-    return (
-        ("B04", first.verdict, first.message)
-        if first
-        else ("B04", Verdict.PASS, Text("no problems found", "未发现问题"))
-    )
+    if first:
+        return RuleResult(first.verdict, first.message)
+    return RuleResult(Verdict.PASS, Text("no problems found", "未发现问题"))

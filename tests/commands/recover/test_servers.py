@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+import shutil
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -80,6 +81,27 @@ def test_printed_commands_recover_a_lost_site_and_fence_it_when_it_returns(opera
     fenced = operator.recover()
     assert (fenced["exit_code"], sorted(fenced["whole_servers"]["fenced"])) == (0, sorted(GUESTS.values()))
     assert town.original["db"]["status"] == "SHUTOFF"
+
+
+def test_report_of_a_failover_is_listed_shown_and_verified(operator: Operator) -> None:
+    operator.town.lose_source()
+    operator.sign()
+    folder = Path(operator.recover(*SIGNED)["whole_servers"]["run"]["journal"]).parent
+    verify = ("report", "verify", folder, "--head", shutil.copy(folder / "head.json", "kept.json"))
+
+    (listed,) = json.loads(operator.type("drill", "history", operator.path, "--json")[1])["runs"]
+    report = json.loads(operator.type("report", "show", listed["run"], "--json")[1])
+    assert (listed["verdict"], report["verdict"], operator.type(*verify)[0]) == ("pass", "pass", 0)
+    people = {(one["role"], one["who"]) for one in report["decisions"]}
+    assert people == {("operator", "wang.fang"), ("approver", "li.na"), ("witness", "li.na")}
+    point, page = operator.town.list_points("db")[-1].id, (folder / "report.html").read_text()
+    for text in (page, operator.type("report", "show", listed["run"])[1]):
+        assert all(fact in text for fact in (point, "li.na", "192.168.7.0/24"))
+
+    stored = json.loads((folder / "report.json").read_text())
+    stored["whole_servers"][0]["tested"] = "pass"
+    (folder / "report.json").write_text(json.dumps(stored))
+    assert operator.type(*verify)[0] == 1
 
 
 def test_failover_needs_a_second_person_a_witness_and_a_confirmation(operator: Operator) -> None:

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
 
 from dr_drills.drills.runs import RecordedRun
 from dr_drills.evidence.journal.event import EventKind
-from dr_drills.recovery.incidents import list_earlier_runs, may_have_served_alone
+from dr_drills.recovery.incidents import list_cut_off_applications, list_earlier_runs, may_have_served_alone
 from tests.dr_drills.evidence.report.incidents import DR, FIRST_RUN, SERVICE, build_failback, build_failover
 from tests.dr_drills.evidence.report.runs import site_lost, without
+from tests.topology.estate_town import write_estate_town
+from topology.load import load_cloud
+from topology.planning.cluster_state import ObservedSite, Tristate
 
 
 def find_earlier(*journals, services=(SERVICE,), down=()):
@@ -54,3 +58,15 @@ def test_site_may_have_served_alone_until_its_incident_is_closed():
     assert not may_have_served_alone([alone], SERVICE, DR)
     assert not may_have_served_alone([alone], "other-db", "anxi")
     assert not may_have_served_alone([alone, closed], SERVICE, "anxi")
+
+
+def test_copied_applications_are_named_only_if_no_host_of_their_site_answers(tmp_path: Path):
+    cloud = load_cloud(write_estate_town(tmp_path))
+
+    def find(*observations: dict[str, Tristate]) -> list[str]:
+        sites = ({name: ObservedSite(reached) for name, reached in one.items()} for one in observations)
+        return list_cut_off_applications(cloud, (SimpleNamespace(sites=one) for one in sites))
+
+    assert find({"east": Tristate.NO}) == find({"east": Tristate.UNKNOWN}) == ["health-registry"]
+    assert find({"east": Tristate.YES, "west": Tristate.NO}) == []
+    assert find({"east": Tristate.NO}, {"east": Tristate.YES}) == []

@@ -68,11 +68,12 @@ def build_failover(
     rpo_s: float = 0.0,
     lossless: Sequence[str] = (),
     at_two_sites: Sequence[str] = (),
+    copied: Sequence[str] = (),
 ) -> tuple[Event, ...]:
     """Return the journal of the failover, whose test clients saw a short outage and lost nothing."""
     run, incident = Builder(), {"seen_down": {SERVICE: at(seen_down)}, "earlier": []}
     witness = {"who": "wu.min", "site": "anxi", "signed_at": (START - timedelta(seconds=60)).isoformat()}
-    began = build_facts(name, DR, {**incident, "at_two_sites": at_two_sites}, rpo_s)
+    began = build_facts(name, DR, {**incident, "at_two_sites": at_two_sites, "copied": copied}, rpo_s)
     began |= {"stated_loss": {"lossless": lossless}} if lossless else {}
     run.at(0, EventKind.RUN_BEGAN, **began, witnesses=[witness])
     run.at(1, EventKind.HOSTS_READ, "before", hosts=hosts)

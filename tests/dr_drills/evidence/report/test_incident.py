@@ -216,3 +216,16 @@ def test_incident_verifies_but_is_no_drill_for_metrics_assessment_or_coverage(tm
     assert "failback" not in render_report_metrics(home)
     assert summarize_finished_drills([build_drill_report(events)]) == ()
     assert list(list_rehearsals(None, events)) == []
+
+
+def test_copied_servers_at_a_lost_site_keep_every_run_of_the_incident_from_passing():
+    """The database lost nothing, and was back in time."""
+    quick = {"hosts": [build_host(DR, -5)], "seen_down": -1, "lossless": [story.SERVICE]}
+    first = build_failover(**quick, copied=["health-registry"])
+
+    for alone, both in ((build_failover(**quick), first), map(build_failback, (build_failover(**quick), first))):
+        (_, before), (_, after) = judge(alone), judge(both)
+        assert (before["R02"], "R22" in before) == ("pass", False)
+        assert after == before | {"R22": "unknown", "all": after["all"]}
+        assert after["all"] != "pass"
+    assert "health-registry" in render_report_html(build_drill_report(first))
