@@ -54,7 +54,13 @@ def run_failback(console: Console, path: Path, application: str, *, plan_only: b
 def _describe_actions(returns: Sequence[ServerReturn]) -> Iterator[Text]:
     for one in returns:
         name, source, target = one.state.name, one.server.site, one.server.target
-        if one.must_send:
+        if one.must_send and not one.server.application.spec.servers:
+            yield Text(
+                f"{name}: save its disks at {source}, send the copy's changes into them, stop the copy, send the rest,"
+                " and rebuild the server",
+                f"{name}：保存其在 {source} 的磁盘，把副本的变化写入其中，关闭副本并传完剩余部分，再重建该服务器",
+            )
+        elif one.must_send:
             yield Text(
                 f"{name}: send the copy's changes to {source}, stop it, send the rest, and start a successor there",
                 f"{name}：把副本的变化传回 {source}，关闭副本并传完剩余部分，再在该中心启动接替的服务器",
@@ -73,6 +79,11 @@ def _describe_losses(returns: Sequence[ServerReturn]) -> Iterator[Text]:
             yield Text(
                 f"{name}: {target} has no volumes of a copy, so nothing that a copy wrote comes back",
                 f"{name}：{target} 上已没有副本的云硬盘，副本写入的数据不会迁回",
+            )
+        elif not one.server.application.spec.servers:
+            yield Text(
+                f"{name}: nothing; an image and a snapshot of its old disks keep the writes that the failover lost",
+                f"{name}：无；其原磁盘的镜像和快照中保留着切换时丢失的写入",
             )
         else:
             yield Text(

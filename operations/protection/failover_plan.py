@@ -29,10 +29,6 @@ from stacks.recovery_points.fencing import list_locked
 from topology.derived.estate import read_estate
 from topology.planning.cluster_state import Tristate
 
-ONE_WAY = Text(
-    "a stack declares this server, so `protect failback` cannot bring its data back",
-    "该服务器由堆栈声明，因此 `protect failback` 无法迁回其数据",
-)
 _PROCEDURE = Text(
     "fence each server at its site, stop its replication, and start the copies in this order",
     "先在原中心隔离各服务器并停止其复制，再按以下顺序启动副本",
@@ -70,7 +66,8 @@ class ServerState:
         """Whether a failback has made a point with all that the copy holds."""
         if not (failover := self.failover) or failover.phase != RETURNED:
             return False
-        return any(point.is_usable and point.manifest.server.id == failover.subject for point in self.points)
+        servers = (point.manifest.server for point in self.points if point.is_usable)
+        return any(failover.subject in {one.id, one.image} for one in servers)
 
     def judge_test(self, point: RecoveryPoint) -> str:
         if (result := point.get_result("tested")) in {"pass", "fail"}:
@@ -184,8 +181,7 @@ class FailoverPlan:
         """Return the plan file's content. It stays the same while the failover is being recorded."""
         described = [start.describe() for start in self.starts]
         numbered = (Text(*(f"{at}. {text}" for text in action)) for at, (action, _) in enumerate(described, 1))
-        one_way = {one.server.id: ONE_WAY for one in self.starts if not one.server.application.spec.servers}
-        losses = [*(loss for _, loss in described), *self._name(one_way), *self.describe_refusals()]
+        losses = [*(loss for _, loss in described), *self.describe_refusals()]
         return {
             "topology_sha256": topology_sha256,
             "points": {one.server.id: one.point.id for one in self.starts if one.kind != "move"},
@@ -194,14 +190,9 @@ class FailoverPlan:
         }
 
     def describe_refusals(self) -> Iterator[Text]:
-        return self._name(
-            {key: Text(f"cannot be recovered: {why.en}", f"无法恢复：{why.zh}") for key, why in self.refused.items()}
-        )
-
-    def _name(self, texts: Mapping[str, Text]) -> Iterator[Text]:
-        for key, text in texts.items():
+        for key, why in self.refused.items():
             name = self.survey.states[key].name
-            yield Text(f"{name}: {text.en}", f"{name}：{text.zh}")
+            yield Text(f"{name}: cannot be recovered: {why.en}", f"{name}：无法恢复：{why.zh}")
 
 
 def plan_failover(
@@ -250,8 +241,6 @@ def _find_obstacle(fleet: MoverFleet, start: Start, unserved: Collection[str]) -
         return Text(
             f"it needs {down}, which accepts no writes; recover that first", f"其依赖的 {down} 无法写入，请先恢复"
         )
-    if start.kind == "move" and not start.server.application.spec.servers:
-        return ONE_WAY
     try:
         if not start.state.copy:
             choose_flavor(fleet.connect(start.server.target), start.point.manifest.server)

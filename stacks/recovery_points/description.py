@@ -54,6 +54,7 @@ class ServerDescription(BaseModel, frozen=True):
     id: str
     name: str
     project: str
+    image: str = ""
     flavor: str
     vcpus: int
     ram_mb: int
@@ -89,6 +90,11 @@ def find_server(api: SiteApi, server: str, project: str) -> Any:
     )
 
 
+def read_image(row: Any) -> str:
+    """Return the ID of the image that a server was built from, or "" if it boots from a volume or is gone."""
+    return str(row["image"]["id"]) if row and row.get("image") else ""
+
+
 def select_boot_properties(properties: Mapping[str, Any]) -> dict[str, str]:
     """Return the image properties that decide how Nova boots a disk, such as its firmware and disk bus."""
     return {key: str(value) for key, value in properties.items() if _BOOT_PROPERTY.match(key)}
@@ -113,6 +119,7 @@ def describe_server(api: SiteApi, row: Any) -> ServerDescription:
         id=row["id"],
         name=make_printable(row["name"]),
         project=row["tenant_id"],
+        image=read_image(row),
         flavor=flavor["original_name"],
         vcpus=flavor["vcpus"],
         ram_mb=flavor["ram"],

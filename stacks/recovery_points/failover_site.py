@@ -30,6 +30,7 @@ class Failover:
     STARTING: the failover was approved, and the source is fenced. RUNNING: Nova has started the copy.
     RETURNING: the copy is off, and its data is at the source, where `subject` is the server to replace.
     RETURNED: `subject` serves at the source and is copied again. The stopped copy stays until it has a point.
+    If a server returns in place, `subject` is instead the image with its new root disk.
     """
 
     point: RecoveryPoint

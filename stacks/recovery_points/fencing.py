@@ -21,6 +21,8 @@ LOCK_REASON = "govcloud: another server has this server's data. Do not start it;
 STOP_TIMEOUT_S, POLL_S = 180.0, 0.5
 """Nova powers a guest off if it has not shut down after a minute, unless its image asks for more."""
 OFF = frozenset({"SHUTOFF", "SUSPENDED", "SHELVED", "SHELVED_OFFLOADED", "gone"})
+_WHILE_OFF = (None, "image_snapshot_pending", "image_snapshot", "image_pending_upload", "image_uploading")
+"""The tasks that cannot start a server. A failback saves the root disk of a fenced one."""
 _TOWARDS_OFF = {"ACTIVE": "os-stop", "ERROR": "os-stop", "PAUSED": "unpause", "RESCUE": "unrescue"}
 
 
@@ -67,7 +69,7 @@ def list_unfenced(api: SiteApi, server: str, project: str, described: ServerDesc
         if row and row["tenant_id"] == project and (row["id"] in named or COPY_OF in row["metadata"])
         if not is_locked(row)
         or row["status"] not in OFF
-        or row["OS-EXT-STS:task_state"]
+        or row["OS-EXT-STS:task_state"] not in _WHILE_OFF
         or any(port["admin_state_up"] for port in list_ports(api, row["id"]))
     ]
 

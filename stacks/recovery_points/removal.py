@@ -13,8 +13,9 @@ from typing import Any
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed
 from govcloud.text import Text
-from stacks.isolated_network.api import CINDER, GLANCE, SiteApi, connect_to_site
+from stacks.isolated_network.api import CINDER, GLANCE, NOVA, SiteApi, connect_to_site
 from stacks.recovery_points.catalogue import parse_points
+from stacks.recovery_points.description import read_image
 from stacks.recovery_points.movers import list_movers, list_own_objects, name_mover, remove_mover
 from stacks.recovery_points.storage import await_cinder, delete_volume, list_site_storage
 from topology.model import Cloud
@@ -79,7 +80,10 @@ def list_server_storage(api: SiteApi, cloud: str) -> list[ServerStorage]:
     found: dict[str, dict[tuple[str, str], list[Any]]] = defaultdict(dict)
     for collection in COLLECTIONS if api.has_volumes() else ():
         for (server, purpose), rows in list_site_storage(api, cloud, collection).items():
-            found[server][collection, purpose] = rows
+            # After a failback in place, Nova needs the server's image for as long as the server exists.
+            needed = purpose == "root" and read_image((api.find(NOVA, f"/servers/{server}") or {}).get("server"))
+            if unneeded := [row for row in rows if row["id"] != needed]:
+                found[server][collection, purpose] = unneeded
     return [ServerStorage(api, server, rows) for server, rows in sorted(found.items())]
 
 

@@ -12,13 +12,14 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any, Literal, get_args
 
 from govcloud.errors import OutsideFailed, SiteUnreachable
 from govcloud.text import Text, make_printable
 from stacks.isolated_network.api import CINDER, GLANCE, NOVA, SiteApi, list_collection
 
-Purpose = Literal["copy", "warm", "point", "verify", "test", "failback"]
+Purpose = Literal["copy", "warm", "point", "verify", "test", "failback", "diverged", "root"]
 SNAPSHOT_PREFIX = "snapshot for "
 """Nova names the snapshots of a quiesced server in this way, so ours are named alike."""
 TIMEOUT_S, TIMEOUT_S_PER_GB = 300.0, 60.0
@@ -31,11 +32,18 @@ def build_storage_name(cloud: str, server: str, purpose: Purpose) -> str:
     return f"govcloud-{cloud}-{server}-{purpose}"
 
 
+def format_suffix() -> str:
+    """Return the end of a name under which nothing that was saved earlier is filed."""
+    return f"-{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
+
+
 def parse_storage_name(cloud: str, name: str | None) -> tuple[str, str] | None:
     """Return the server and the purpose in the name of one of this cloud's volumes, snapshots or images."""
     purposes = "|".join(get_args(Purpose))
     # Another cloud's name may begin with ours, so the server's ID must follow at once.
-    found = re.fullmatch(f"(?:{SNAPSHOT_PREFIX})?govcloud-{cloud}-([0-9a-f-]{{36}})-({purposes})", name or "")
+    found = re.fullmatch(
+        f"(?:{SNAPSHOT_PREFIX})?govcloud-{cloud}-([0-9a-f-]{{36}})-({purposes})(?:-[0-9TZ]+)?", name or ""
+    )
     return (found[1], found[2]) if found else None
 
 
@@ -150,10 +158,10 @@ class OwnStorage:
         body = {"name": self.snapshot_name, "volume_id": volume, "force": True, "metadata": dict(metadata or {})}
         return str(self._create("/snapshots", {"snapshot": body})["snapshot"]["id"])
 
-    def remove_images(self) -> None:
+    def remove_images(self, keep: str = "") -> None:
         query = {"name": self.name, "owner": self.api.project_id, "visibility": "all"}
         for image in list_collection(self.api, GLANCE, "/images", "images", query):
-            if (image["name"], image["owner"]) == (self.name, self.api.project_id):
+            if (image["name"], image["owner"]) == (self.name, self.api.project_id) and image["id"] != keep:
                 self.api.send(GLANCE, "DELETE", f"/images/{image['id']}")
 
     def remove(self, keep: Collection[str] = ()) -> None:

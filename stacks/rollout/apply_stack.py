@@ -47,10 +47,8 @@ class StackApplier:
 
     def apply_stack(self, stack: StackPlan, stop: Event) -> RunOutcome:
         engine = self._backends.engines(self._records.get(stack.stack))
-        held = self._held.get(stack.stack, frozenset())
-        run = EngineOptions(
-            self._allow[stack.stack], self._options.refresh, self._board.listener(stack.site), stop, held
-        )
+        held, refresh = self._held.get(stack.stack, frozenset()), self._options.refresh and not stack.fenced
+        run = EngineOptions(self._allow[stack.stack], refresh, self._board.listener(stack.site), stop, held)
         if stack.status is StackStatus.REMOVED:
             outcome = self._destroy(stack, engine, run)
         else:

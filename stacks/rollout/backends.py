@@ -10,7 +10,7 @@ from threading import Lock
 from govcloud.errors import GovcloudError
 from stacks.budget import site_timeouts
 from stacks.encryption import open_secrets
-from stacks.isolated_network.api import OpenStackSiteApi
+from stacks.isolated_network.api import OpenStackSiteApi, connect_to_site
 from stacks.isolated_network.resources import list_isolated_resources
 from stacks.rollout.claims import read_claims
 from stacks.rollout.engines import PULUMI, Engine, require_same_engine, select_engine
@@ -40,6 +40,13 @@ def create_backends(workspace: Workspace, options: RunOptions, terminal: Termina
 
         release_copies(workspace.cloud, doomed, terminal.note)
 
+    def list_fenced(site: str) -> set[str]:
+        if site not in workspace.cloud.sites or not workspace.cloud.sites[site].movers:
+            return set()
+        from stacks.recovery_points.fencing import list_locked  # noqa: PLC0415 - only where servers are copied
+
+        return list_locked(connect_to_site(workspace.cloud, site))
+
     engines = _EngineCache(workspace, options, terminal)
     seconds = site_timeouts(workspace.cloud)
     return DeployBackends(
@@ -50,6 +57,7 @@ def create_backends(workspace: Workspace, options: RunOptions, terminal: Termina
         engines.requests,
         list_test_failovers,
         release,
+        list_fenced,
     )
 
 

@@ -13,7 +13,7 @@ from functools import cached_property
 from threading import Event
 
 from govcloud.errors import GateRefused, Interrupted
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from stacks.engine.events import Op, RunOutcome
 from stacks.image_files import image_hashes
 from stacks.names import parse_department
@@ -56,6 +56,7 @@ def preview(
         _warn_if_ledger_missing(workspace, terminal)
         report = make_plan(workspace, options, make(workspace, options, terminal), stop)
         raise_if_interrupted(stop)
+        _warn_of_fenced(report, terminal)
         # Older releases kept no copy of the topology, and `plan` is the command that first fills a new backend.
         is_deployed = bool(report.stacks) and not (report.stacks_to_run or report.failed_stacks)
         if is_deployed and not read_manifest(workspace.home.folder).source:
@@ -78,6 +79,7 @@ def plan_build(
         backends = make(workspace, options, terminal)
         plan = make_plan(workspace, options, backends, stop)
         raise_if_interrupted(stop)
+        _warn_of_fenced(plan, terminal)
         if refused := next(plan_refusals(plan), None):
             terminal.show(plan)
             raise refused
@@ -248,6 +250,17 @@ def _warn_if_ledger_missing(workspace: Workspace, terminal: Terminal) -> None:
             f"缺少 {path}：已部署的资源可能被分配到其他地址。请先恢复该文件再继续",
         )
     )
+
+
+def _warn_of_fenced(plan: PlanReport, terminal: Terminal) -> None:
+    for stack in (stack for stack in plan.stacks if stack.fenced):
+        names = abbreviate_names(stack.fenced)
+        terminal.note(
+            Text(
+                f"{stack.stack} is not checked for drift until the failback of {names.en}",
+                f"{names.zh} 回切之前，不检查 {stack.stack} 的漂移",
+            )
+        )
 
 
 def expected_totals(plan: PlanReport, stacks: Sequence[StackPlan]) -> Mapping[str, tuple[int, int]]:

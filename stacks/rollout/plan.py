@@ -52,6 +52,7 @@ class StackPlan:
     """The planned changes of one stack. `error` is set if planning failed.
 
     `unusable_urns` are resources that an interrupted run left unusable; replacing them loses no data.
+    `fenced` names the servers that have failed over. A stack with one is never refreshed, which would reconnect it.
     """
 
     stack: str
@@ -61,6 +62,7 @@ class StackPlan:
     changes: tuple[ResourceChange, ...] = ()
     error: GovcloudError | None = None
     unusable_urns: frozenset[str] = frozenset()
+    fenced: tuple[str, ...] = ()
 
     @property
     def counts(self) -> Counter[Op]:
@@ -169,6 +171,7 @@ def _stack_document(stack: StackPlan) -> dict[str, Any]:
         "standing": str(stack.status),
         "changes": [change_document(change) for change in stack.changes if change.op is not Op.SAME],
         "error": stack.error.what.en if stack.error else None,
+        **({"fenced": list(stack.fenced)} if stack.fenced else {}),
     }
 
 

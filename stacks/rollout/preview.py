@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
-from threading import Event
+from threading import Event, Lock
 from typing import TYPE_CHECKING, Any
 
-from govcloud.errors import GovcloudError
+from govcloud.errors import GateRefused, GovcloudError
+from govcloud.text import Text
 from stacks.access import refuse_shared_keystone
 from stacks.engine.events import Op, ResourceChange, RunOutcome
 from stacks.engine.provider import UNUSABLE_KEY
-from stacks.engine.urns import PROVIDER_PREFIX
+from stacks.engine.urns import PROVIDER_PREFIX, name_of
 from stacks.image_files import require_images
 from stacks.inputs import DepartmentInputs, FoundationInputs
 from stacks.names import parse_department
@@ -28,6 +30,7 @@ from stacks.rollout.effects import (
 from stacks.rollout.engines import Engine, EngineOptions
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import (
+    MUTATING_OPS,
     PlannedLoss,
     PlanReport,
     StackPlan,
@@ -78,6 +81,8 @@ class DeployBackends:
 
     It takes their IDs by site, or None for all of a site. It raises GovcloudError.
     """
+    list_fenced: Callable[[str], Collection[str]] = lambda _site: ()
+    """A function that returns the IDs of the servers that a failover has locked at a site. It raises GovcloudError."""
 
 
 def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackends, stop: Event) -> PlanReport:
@@ -99,8 +104,9 @@ def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackend
         s.stack: unreachable[s.site] for s in to_preview if s.site in unreachable
     }
     jobs = [StackJob(stack, job_stage(stack)) for stack in to_preview if stack.stack not in errors]
-    results = run_jobs(jobs, _Previewer(workspace, options, backends, records).preview_stack, options.parallel, stop)
-    previewed = {result.plan.stack: _plan_from_preview(result, backends, records) for result in results}
+    previewer = _Previewer(workspace, options, backends, records)
+    results = run_jobs(jobs, previewer.preview_stack, options.parallel, stop)
+    previewed = {one.plan.stack: previewer.spare_fenced(_plan_from_preview(one, backends, records)) for one in results}
     previewed |= {s.stack: replace(s, error=errors[s.stack]) for s in to_preview if s.stack in errors}
     final = tuple(previewed.get(stack.stack, stack) for stack in stacks)
     losses = [loss for stack in final for loss in find_losses(stack, is_stateful, options.replace, options.delete)]
@@ -141,12 +147,44 @@ class _Previewer:
     options: RunOptions
     backends: DeployBackends
     records: Mapping[str, BuildRecord]
+    _locks: dict[str, Lock] = field(default_factory=lambda: defaultdict(Lock))
+    _locked: dict[str, Collection[str]] = field(default_factory=dict)
+    _fenced: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     def preview_stack(self, stack: StackPlan, stop: Event) -> RunOutcome:
         engine = self.backends.engines(self.records.get(stack.stack))
+        if (
+            stack.kind != "foundation"
+            and stack.status is not StackStatus.NEW
+            and (locked := self._list_locked(stack.site))
+        ):
+            servers = (one for one in engine.resources(stack.stack) if one.get("id") in locked)
+            self._fenced[stack.stack] = tuple(name_of(one["urn"]) for one in servers)
         if stack.status is StackStatus.REMOVED:
             return RunOutcome(changes=plan_deletions(engine.resources(stack.stack)))
-        return engine.preview(self.workspace.shard(stack.stack), EngineOptions(refresh=self.options.refresh, stop=stop))
+        refresh = self.options.refresh and not self._fenced.get(stack.stack)
+        return engine.preview(self.workspace.shard(stack.stack), EngineOptions(refresh=refresh, stop=stop))
+
+    def _list_locked(self, site: str) -> Collection[str]:
+        with self._locks[site]:
+            if site not in self._locked:
+                self._locked[site] = self.backends.list_fenced(site)
+            return self._locked[site]
+
+    def spare_fenced(self, plan: StackPlan) -> StackPlan:
+        """Return a previewed plan with its fenced servers. It fails if it changes one, or destroys a part of one."""
+        plan = replace(plan, fenced=self._fenced.get(plan.stack, ()))
+        for change in plan.changes:
+            harmful = MUTATING_OPS if change.type == _SERVER_TYPE else (Op.REPLACE, Op.DELETE)
+            if change.op in harmful and (name := name_of(change.urn)) in plan.fenced:
+                what = Text(
+                    f"{name} has failed over, and this plan would change it; its stack is left as it is",
+                    f"{name} 已切换到其他中心，而该计划会修改它；其堆栈保持不变",
+                )
+                fix = Text("run `govcloud protect failback` first", "请先执行 `govcloud protect failback`")
+                error = GateRefused(what, code="server-failed-over", where=plan.stack, fix=fix)
+                return replace(plan, changes=(), error=error)
+        return plan
 
 
 def plan_deletions(resources: list[Mapping[str, str]]) -> list[ResourceChange]:

@@ -5,6 +5,7 @@ GOVCLOUD_TEST_ESTATE may name the folder of a running estate.
 
 from __future__ import annotations
 
+import shutil
 import signal
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -17,7 +18,18 @@ import yaml
 
 from tests.lab.command import Govcloud
 from tests.lab.serve.approvers import create_approvers
-from tests.lab.whole_servers.estate import CIDR, DEPARTMENT, LAB_MARKS, SOURCE, TARGET, TIMEOUT_S, Estate, open_estate
+from tests.lab.whole_servers.estate import (
+    CIDR,
+    DEPARTMENT,
+    LAB_MARKS,
+    SOURCE,
+    TARGET,
+    TIMEOUT_S,
+    Estate,
+    Guest,
+    open_estate,
+)
+from tests.lab.whole_servers.guest_disk import ensure_guest_disk
 
 pytestmark = [*LAB_MARKS, pytest.mark.extended, pytest.mark.timeout(2400)]
 
@@ -139,3 +151,53 @@ def test_planned_move_that_is_killed_loses_nothing(estate: Estate) -> None:
     estate.registry.wait_until_ready()
     assert estate.registry.read_ledger() == ledger
     fail_back(estate, old)
+
+
+def deploy_declared_guest(estate: Estate) -> Guest:
+    """Deploy the ledger's image from a template, with a volume."""
+    city = estate.city
+    admin: Any = city.connect(SOURCE)
+    admin.image.update_image(estate.image, visibility="public")
+    with city.edit() as data:
+        data["images"]["ledger"] = {"file": "ledger.raw"}
+        data["sites"][SOURCE]["images"] = {"ledger": estate.image}
+        flavor, opening = {"vcpus": 1, "ram_gb": 1, "disk_gb": 1}, {"port": 80, "source": "any"}
+        template = {"flavor": flavor, "image": "ledger", "zone": "core", "volume_gb": 1, "openings": [opening]}
+        data["templates"]["ledger"] = template
+        protect = {"to": TARGET, "consistency": "pause", "max_pause": "2m"}
+        application = {"template": "ledger", "tier": "standard", "protect": protect}
+        quota = {"vcpus": 8, "ram_gb": 16, "disk_gb": 128}
+        data["departments"]["tax"] = {"quota": quota, "applications": {"books": application}}
+    shutil.copy(ensure_guest_disk(), city.path.with_name("ledger.raw"))
+    city.govcloud.run("deploy", city.path, "--yes", limit=LIMIT_S)
+    (server,) = (one for one in admin.compute.servers(all_projects=True) if one.metadata.get("application") == "books")
+    # The guest uses a second disk only if it has one at its first boot.
+    admin.compute.rebuild_server(server, image=estate.image)
+    admin.compute.wait_for_server(admin.compute.get_server(server.id), interval=1, wait=TIMEOUT_S)
+    (port,) = admin.network.ports(device_id=server.id)
+    return Guest(server.id, port.fixed_ips[0]["ip_address"], port.id, [one.id for one in server.attached_volumes])
+
+
+@pytest.mark.last
+def test_declared_server_moves_and_returns_in_place(estate: Estate) -> None:
+    city, guest, application = estate.city, deploy_declared_guest(estate), "tax-books"
+    admin: Any = city.connect(SOURCE)
+    guest.wait_until_ready()
+    guest.append("at-the-source")
+    city.govcloud.run("protect", "run", city.path, "--application", application, limit=LIMIT_S)
+    city.govcloud.run("recover", city.path, "--application", application, "--to", TARGET, "--yes", limit=LIMIT_S)
+    city.govcloud.run("deploy", city.path, "--refresh", "--yes", limit=LIMIT_S)
+    assert not admin.network.get_port(guest.port).is_admin_state_up
+    guest.wait_until_ready()
+    guest.append("at-the-target")
+
+    ended = city.govcloud.run("protect", "failback", city.path, application, "--yes", "--json", limit=LIMIT_S)
+
+    print(f"failback in place: {ended.seconds:.0f} s; outage {ended.document['run']['servers'][guest.id]['seconds']} s")
+    city.govcloud.run("report", "show", Path(ended.document["run"]["journal"]).parent)
+    city.govcloud.run("deploy", city.path, "--refresh", "--yes", limit=LIMIT_S)
+    guest.wait_until_ready()
+    assert guest.read_ledger() == ["at-the-source", "at-the-target"]
+    server = admin.compute.get_server(guest.id)
+    assert (server.status, [one.id for one in server.attached_volumes]) == ("ACTIVE", guest.volumes)
+    city.govcloud.run("drift", city.path)

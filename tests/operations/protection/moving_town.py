@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from datetime import datetime
 from functools import cache
 from pathlib import Path
@@ -52,16 +53,22 @@ class MovingTown:
     A write increments a counter on each of the server's disks, and `ledgers` counts those of all a guest's servers. So
     a lost write shows for ever. Before each request, the town checks that no guest runs twice.
     Unless it `has_real_movers`, a scan is a file copy, which makes a run a hundred times faster.
+    If it `is_declared`, the guests count as those of a stack, and both boot from an image.
     """
 
-    def __init__(self, parent: Path, monkeypatch: pytest.MonkeyPatch, *, has_real_movers: bool = False) -> None:
+    def __init__(
+        self, parent: Path, monkeypatch: pytest.MonkeyPatch, *, has_real_movers: bool = False, is_declared: bool = False
+    ) -> None:
         self.folder, self.ledgers, self.changes_left = Path(mkdtemp(dir=parent)), dict.fromkeys(GUESTS, 0), float("inf")
         self.twice: set[str] = set()
         self.leases: set[str] = set()
         hosts: Any = DirectMovers(self.folder)
         self.east, self.west = (MovingSite(name, self.folder, hosts.devices) for name in ("east", "west"))
         self.sites = {"east": self.east, "west": self.west}
-        self.original = {"db": self._add_guest("db", 2), "web": self._add_guest("web", 0)}
+        self.original = {
+            "db": self._add_guest("db", 1 if is_declared else 2, has_image=is_declared),
+            "web": self._add_guest("web", 0, has_image=True),
+        }
         for site in self.sites.values():
             site.install()
             site.add("servers", id="mover", name="govcloud-mover.oldtown.health", status="ACTIVE", created="")
@@ -88,10 +95,15 @@ class MovingTown:
         )
         deployed = DeployedCloud(parent / "oldtown.yaml", load_town(parent), "digest", lambda _: None)
         self.fleet, self.servers = movers.MoverFleet(deployed), deployed.list_protected_servers()
+        if is_declared:
+            application = self.servers[0].application
+            application = replace(application, spec=application.spec.model_copy(update={"servers": ()}))
+            self.servers = [replace(server, application=application) for server in self.servers]
+            monkeypatch.setattr(DeployedCloud, "list_protected_servers", lambda *_: self.servers)
 
-    def _add_guest(self, name: str, volumes: int) -> dict[str, Any]:
+    def _add_guest(self, name: str, volumes: int, *, has_image: bool) -> dict[str, Any]:
         own = {"id": GUESTS[name], "name": name, "tenant_id": PROJECT, "project_id": PROJECT}
-        server = self.east.add_server(volumes, has_image=not volumes, metadata={"owner": "clinic"}, **own)
+        server = self.east.add_server(volumes, has_image=has_image, metadata={"owner": "clinic"}, **own)
         (port,) = self.east.list_ports(server["id"])
         port.update(project_id=PROJECT, is_novas=not volumes)
         self.east.rows["subnets"][port["fixed_ips"][0]["subnet_id"]]["gateway_ip"] = "192.168.7.1"

@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import random
-from dataclasses import replace
 from itertools import count
 from pathlib import Path
 from unittest.mock import Mock
@@ -12,17 +11,17 @@ from dr_drills.evidence.journal.file import read_events
 from govcloud.errors import GateRefused
 from operations.protection import failback
 from operations.protection.failover_journal import fence_returned_source
-from operations.protection.failover_plan import ServerState
 from stacks.recovery_points.description import find_server
 from stacks.recovery_points.failover_site import FailoverSite
+from stacks.recovery_points.removal import list_server_storage
 from tests.operations.protection.moving_town import GUESTS, NOTHING_LOST, PROJECT, KilledError, MovingTown
 from tests.stacks.recovery_points.fake_site import GIB, refuse
 
 SHARED = ("servers", "networks", "subnets", "routers", "ports", "security_groups", "floatingips")
 
 
-def move_away(folder: Path, monkeypatch: pytest.MonkeyPatch) -> MovingTown:
-    (town := MovingTown(folder, monkeypatch)).copy()
+def move_away(folder: Path, monkeypatch: pytest.MonkeyPatch, *, is_declared: bool = False) -> MovingTown:
+    (town := MovingTown(folder, monkeypatch, is_declared=is_declared)).copy()
     town.fail_over(town.plan(is_move=True))
     return town
 
@@ -45,6 +44,91 @@ def assert_back(town: MovingTown) -> None:
     assert floating["port_id"] == town.east.list_ports(successor["id"])[0]["id"]
     assert [len(town.west.rows[name]) for name in (*SHARED, "volumes")] == [1, 1, 0, 1, 1, 0, 0, 3]
     assert not town.east.list_own("volumes", "snapshots")
+
+
+def assert_back_in_place(town: MovingTown) -> None:
+    town.assert_serves(town.east)
+    assert town.count_lost_writes() == NOTHING_LOST
+    assert [town.list_running(name)[0][1]["id"] for name in GUESTS] == [*GUESTS.values()]
+    assert not any(point.notes for name in GUESTS for point in town.list_points(name))
+    assert [len(town.west.rows[name]) for name in (*SHARED, "volumes")] == [1, 1, 0, 1, 1, 0, 0, 3]
+    assert not town.east.list_own("volumes")
+    roots = {key: row["members"] for key, row in town.east.rows["images"].items() if row["name"].endswith("-root")}
+    assert roots == {server["image"]["id"]: [PROJECT] for server in town.original.values()}
+
+
+def read_saved_disks(town: MovingTown) -> set[tuple[str, int]]:
+    """Return the guest and the write count of each image and snapshot that a failback in place has saved."""
+    return {
+        (name, int.from_bytes(town.east.locate(row["id"]).read_bytes()[:8]))
+        for row in town.east.list_own("images", "snapshots")
+        for name, server in GUESTS.items()
+        if f"{server}-diverged" in row["name"]
+    }
+
+
+def test_declared_servers_return_in_place_and_their_lost_writes_are_saved(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (town := MovingTown(tmp_path, monkeypatch, is_declared=True)).copy()
+    town.lose_source()
+    old = dict(town.ledgers)
+    town.fail_over(town.plan())
+    lost = town.count_lost_writes()
+    assert all(min(counts) > 0 for counts in lost.values())
+    town.ledgers = {name: count - min(lost[name]) for name, count in town.ledgers.items()}
+    town.east.is_down = False
+
+    town.fail_back()
+
+    assert_back_in_place(town)
+    assert read_saved_disks(town) == {*old.items()}
+    assert [row["size"] for row in town.east.list_own("snapshots")] == [1]
+
+    town.fail_over(town.plan(is_move=True))
+    town.fail_back()
+
+    assert_back_in_place(town)
+    assert read_saved_disks(town) > {*old.items()}
+    for stored in list_server_storage(town.east, "oldtown"):
+        stored.delete()
+    assert (read_saved_disks(town), len(town.east.rows["images"])) == (set(), 2)
+
+
+@pytest.mark.parametrize("obstacle", ["grown", "added", "taken"])
+def test_declared_server_whose_disks_cannot_hold_the_copy_is_not_touched(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, obstacle: str
+) -> None:
+    town = move_away(tmp_path, monkeypatch, is_declared=True)
+    copy = town.list_running("db")[0][1]["id"]
+    if obstacle == "grown":
+        town.west.resize(town.west.list_attached(copy)[1]["volumeId"], 2)
+    elif obstacle == "added":
+        town.west.attach(town.west.add_volume(1)["id"], copy)
+    else:
+        town.east.list_attached(GUESTS["db"])[0]["server_id"] = GUESTS["web"]
+    town.changes_left = 0
+
+    with pytest.raises(GateRefused) as raised:
+        town.fail_back()
+
+    assert raised.value.code == "failback-not-possible"
+
+
+def test_half_overwritten_server_is_not_started_when_its_copy_is_given_up(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    town = move_away(tmp_path, monkeypatch, is_declared=True)
+    monkeypatch.setattr(failback, "stop_server", Mock(side_effect=KilledError))
+    with pytest.raises(KilledError):
+        town.fail_back()
+    for server in GUESTS.values():
+        FailoverSite(town.west, "oldtown").remove_copy(server)
+
+    with pytest.raises(GateRefused) as raised:
+        town.fail_back()
+
+    assert (raised.value.code, town.list_running("db")) == ("failback-not-possible", [])
 
 
 def test_two_round_trips_lose_nothing_and_keep_the_old_disks(town: MovingTown) -> None:
@@ -78,29 +162,23 @@ def test_real_movers_send_back_only_the_differences(tmp_path: Path, monkeypatch:
     assert 0 < max(sent) < GIB
 
 
-@pytest.mark.parametrize("obstacle", ["role", "quota", "port", "declared"])
+@pytest.mark.parametrize("obstacle", ["role", "quota", "port"])
 def test_obstacle_is_found_before_anything_changes(
     town: MovingTown, monkeypatch: pytest.MonkeyPatch, obstacle: str
 ) -> None:
     def refuse_login(*_: object) -> None:
         raise refuse(401, "no role")
 
-    server, target = town.servers[0], FailoverSite(town.west, "oldtown")
     if obstacle == "role":
         monkeypatch.setattr(failback, "connect_to_site", refuse_login)
     elif obstacle == "quota":
         town.east.max_instances = 2
-    elif obstacle == "port":
-        town.east.list_ports(server.id)[0]["device_id"] = "other"
     else:
-        spec = server.application.spec.model_copy(update={"servers": ()})
-        server = replace(server, application=replace(server.application, spec=spec))
+        town.east.list_ports(GUESTS["db"])[0]["device_id"] = "other"
     town.changes_left = 0
 
     with pytest.raises(GateRefused) as raised:
-        failback.ServerReturn(
-            town.fleet, ServerState(server, target.read_points(server.id), target.list_copies()[server.id])
-        )
+        town.fail_back()
 
     assert raised.value.code == "failback-not-possible"
 
@@ -123,9 +201,11 @@ def test_old_servers_start_again_only_after_the_copies_volumes_are_deleted(town:
 
 
 @pytest.mark.parametrize("has_new_point", [False, True])
+@pytest.mark.parametrize("is_declared", [False, True])
 def test_site_loss_during_a_failback_recovers_the_newest_data(
-    town: MovingTown, monkeypatch: pytest.MonkeyPatch, *, has_new_point: bool
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, has_new_point: bool, is_declared: bool
 ) -> None:
+    town = move_away(tmp_path, monkeypatch, is_declared=is_declared)
     copies = {*town.west.rows["servers"]}
     monkeypatch.setattr(failback, "make_point", Mock(side_effect=KilledError))
     with pytest.raises(KilledError):
@@ -144,9 +224,13 @@ def test_site_loss_during_a_failback_recovers_the_newest_data(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("stride", [13, pytest.param(1, marks=pytest.mark.extended)])
-def test_killed_failback_is_finished_by_the_next(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stride: int) -> None:
+@pytest.mark.parametrize("is_declared", [False, True])
+def test_killed_failback_is_finished_by_the_next(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stride: int, *, is_declared: bool
+) -> None:
     for changes in count(0, stride):
-        town = move_away(tmp_path, monkeypatch)
+        town = move_away(tmp_path, monkeypatch, is_declared=is_declared)
+        old = {*((name, town.read_disks(town.east, server)[0]) for name, server in town.original.items())}
         with town.kill_after(changes) as outcome:
             town.fail_back()
         if not outcome.was_killed:
@@ -156,5 +240,9 @@ def test_killed_failback_is_finished_by_the_next(tmp_path: Path, monkeypatch: py
 
         town.fail_back()
 
-        assert_back(town)
+        if is_declared:
+            assert_back_in_place(town)
+            assert read_saved_disks(town) == old
+        else:
+            assert_back(town)
     assert changes > 50

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import shutil
 from copy import copy, deepcopy
 from typing import Any
 
 from govcloud.errors import SiteUnreachable
 from govcloud.text import Text
-from tests.stacks.recovery_points.fake_site import FakeSite, refuse
+from tests.stacks.recovery_points.fake_site import GIB, FakeSite, refuse
 
+LAUNCHED = "OS-SRV-USG:launched_at"
 FLAVOR = {"original_name": "small", "vcpus": 1, "ram": 512, "disk": 1, "ephemeral": 0}
 DEFAULTS: dict[str, dict[str, Any]] = {
-    "servers": {"locked": False, "locked_reason": None, "OS-EXT-AZ:availability_zone": "nova"},
+    "servers": {"locked": False, "locked_reason": None, "OS-EXT-AZ:availability_zone": "nova", LAUNCHED: ""},
     "ports": {"admin_state_up": True, "device_id": "", "device_owner": "", "fixed_ips": []},
     "security_groups": {"security_group_rules": []},
     "floatingips": {"floating_ip_address": "198.51.100.7"},
@@ -100,6 +102,8 @@ class MovingSite(FakeSite):
                 self.add("ports", network_id=network, device_id=row["id"], device_owner=owner, fixed_ips=[body])
             case ["remove_router_interface"]:
                 del self.rows["ports"][body["port_id"]]
+            case ["members"]:
+                row["members"] = [body["member"]]
             case ["os-interface", port]:
                 self.rows["ports"][port]["device_id"] = ""
                 if self.rows["ports"][port].get("is_novas"):
@@ -113,6 +117,14 @@ class MovingSite(FakeSite):
             row.update(locked=action == "lock", locked_reason=arguments and arguments["locked_reason"])
         elif action == "os-set_bootable":
             row.update(arguments)
+        elif action == "os-volume_upload_image" and row["status"] == "available":
+            own = {"name": arguments["image_name"], "owner": self.project_id, "size": row["size"] * GIB}
+            image = self.add("images", status="active", **own)
+            shutil.copyfile(self.locate(row["id"]), self.locate(image["id"]))
+            return {action: {"image_id": image["id"], "size": row["size"]}}
+        elif action == "rebuild":
+            shutil.copyfile(self.locate(arguments["imageRef"]), self.locate(row["id"]))
+            row.update({"image": {"id": arguments["imageRef"]}, LAUNCHED: f"{next(self._clock):09}"})
         else:
             return super().act(row, action, arguments)
         return None
