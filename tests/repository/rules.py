@@ -70,7 +70,6 @@ POSTGRESQL_DECLARATIONS = {
     "dr_drills/failover/actions/diverged.py": "actions of the Patroni driver",
     "dr_drills/failover/actions/servers.py": "actions of the Patroni driver",
     "dr_drills/failover/actions/timelines.py": "actions of the Patroni driver",
-    "dr_drills/failover/observe/progress.py": "samples WAL replay and pg_rewind",
     "dr_drills/repair/observe.py": "reads the lag in bytes, which only this kind's view has",
     "dr_drills/workloads/database_targets.py": "the default kind is the demo application's",
     "health/kinds/app.py": "the demo application is written for PostgreSQL",
