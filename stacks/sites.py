@@ -13,7 +13,7 @@ from urllib3.exceptions import ProxyError
 
 from govcloud.errors import GovcloudError, OutsideFailed, SiteUnreachable
 from govcloud.parallel import BackgroundCalls
-from govcloud.text import Text
+from govcloud.text import NOTHING, Text
 from stacks.budget import SITE_CONNECT_TIMEOUT_S, start_budget
 from stacks.clouds_yaml.regions import load_region
 from stacks.connections import proxy_for_url, redact_url
@@ -144,6 +144,17 @@ def list_objects(connection: Connection, service: str, key: str, query: Query) -
     return list_all_pages(lambda params: response_json(service, adapter.get(f"/{key}", params=params)), key, query)
 
 
+class QueryRejected(OutsideFailed):
+    """An OpenStack API answered with this 4xx `status`."""
+
+    code = "site-query-rejected"
+    json_kind = OutsideFailed.__name__
+
+    def __init__(self, status: int, what: Text, fix: Text = NOTHING) -> None:
+        super().__init__(what, fix=fix)
+        self.status = status
+
+
 def http_error(service: str, response: Any) -> OutsideFailed:
     """Return the error for an HTTP status of 400 or higher. A 5xx status counts as an unreachable site."""
     status, reason = response.status_code, extract_error_message(response.content) or response.reason or "-"
@@ -166,7 +177,7 @@ def http_error(service: str, response: Any) -> OutsideFailed:
         if status in {401, 403}
         else Text(f"check the site's {service} endpoint and log", f"请检查该中心 {service} 的端点和日志")
     )
-    return OutsideFailed(what, code="site-query-rejected", fix=fix)
+    return QueryRejected(status, what, fix)
 
 
 def call_catching_errors(site: str, call: Callable[[], T]) -> T | GovcloudError:

@@ -53,6 +53,7 @@ from stacks.recovery_points.movers import (
 )
 from stacks.recovery_points.pause import read_state
 from stacks.recovery_points.storage import await_state
+from stacks.sites import QueryRejected
 from topology.model.whole_servers import Movers
 
 MADE_OF, HOST_KEY = "govcloud_made_of", "govcloud_host_key"
@@ -132,7 +133,7 @@ class MoverFleet:
                     self._checked.add(key)
             yield self._movers[key]
         except GovcloudError as error:
-            if isinstance(error, NoAnswer) or error.code == "site-query-rejected":
+            if isinstance(error, NoAnswer | QueryRejected):
                 self._checked.discard(key)
             if isinstance(error, SiteUnreachable):  # a new connection fails in seconds, and the old one in a minute
                 self._apis.pop(error.where, None)

@@ -13,11 +13,13 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from http import HTTPStatus
 from typing import Any, Literal, get_args
 
-from govcloud.errors import OutsideFailed, SiteUnreachable
+from govcloud.errors import OutsideFailed
 from govcloud.text import Text, make_printable
 from stacks.isolated_network.api import CINDER, GLANCE, NOVA, SiteApi, list_collection
+from stacks.sites import QueryRejected
 
 Purpose = Literal["copy", "warm", "point", "verify", "test", "failback", "diverged", "root"]
 SNAPSHOT_PREFIX = "snapshot for "
@@ -126,8 +128,8 @@ def delete_snapshot(api: SiteApi, row: Any) -> None:
     if row["status"] in {"available", "error"}:
         try:
             api.send(CINDER, "DELETE", f"/snapshots/{row['id']}")
-        except OutsideFailed as error:
-            if isinstance(error, SiteUnreachable) or "HTTP 400" not in error.what.en:
+        except QueryRejected as error:
+            if error.status != HTTPStatus.BAD_REQUEST:
                 raise
 
 
@@ -183,8 +185,8 @@ class OwnStorage:
     def _create(self, path: str, body: Any) -> Any:
         try:
             return self.api.send(CINDER, "POST", path, body)
-        except OutsideFailed as error:
-            if "HTTP 413" not in error.what.en:
+        except QueryRejected as error:
+            if error.status != HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
                 raise
             command = f"openstack quota set --volumes N --snapshots N --gigabytes N {self.api.project_id}"
             fix = Text(f"raise the quota: {command}", f"请提高配额：{command}")

@@ -13,8 +13,8 @@ from threading import RLock
 from typing import Any
 from uuid import uuid4
 
-from govcloud.errors import OutsideFailed
 from govcloud.text import Text
+from stacks.sites import QueryRejected
 
 GIB = 256 << 10
 """The bytes in a fake gigabyte."""
@@ -23,9 +23,8 @@ POWER = {"pause": ("ACTIVE", "PAUSED"), "unpause": ("PAUSED", "ACTIVE")}
 POWER |= {"os-stop": ("ACTIVE", "SHUTOFF"), "os-start": ("SHUTOFF", "ACTIVE")}
 
 
-def refuse(status: int, reason: str) -> OutsideFailed:
-    text = f"(HTTP {status}): {reason}"
-    return OutsideFailed(Text(text, text), code="site-query-rejected")
+def refuse(status: int, reason: str) -> QueryRejected:
+    return QueryRejected(status, Text(reason, reason))
 
 
 class FakeSite:
@@ -127,8 +126,8 @@ class FakeSite:
     def find(self, service: str, path: str, *, version: str = "") -> Any:
         try:
             return self.send(service, "GET", path, version=version)
-        except OutsideFailed as error:
-            if "HTTP 404" not in error.what.en:
+        except QueryRejected as error:
+            if error.status != 404:
                 raise
         return None
 
