@@ -9,7 +9,7 @@ from functools import partial
 from threading import Semaphore
 from typing import Any
 
-from govcloud.errors import GovcloudError, OutsideFailed
+from govcloud.errors import GovcloudError, OutcomeUnknown
 from govcloud.parallel import BackgroundCalls, describe_exception
 from govcloud.text import Text, make_printable
 from health.preflight.apis import OpenStackReader
@@ -72,8 +72,8 @@ def _clean(name: str | None) -> str:
     return INVISIBLE_CHARACTERS.sub(" ", make_printable(name or "", 200)).strip()
 
 
-def _incomplete_error(en: str, zh: str) -> OutsideFailed:
-    return OutsideFailed(Text(en, zh), code="site-listing-incomplete")
+def _incomplete_error(en: str, zh: str) -> OutcomeUnknown:
+    return OutcomeUnknown(Text(en, zh), code="site-listing-incomplete")
 
 
 @dataclass(frozen=True)

@@ -71,7 +71,7 @@ class MoveResult:
     floating: dict[str, str] = field(default_factory=dict)
 
     def add_routes(self, run: FailoverJournal, routes: Iterable[Route]) -> None:
-        """Announce routes at once, because clients wait for them while the command goes on."""
+        """Announce routes at once, because clients wait for them while the command continues."""
         for route in dict.fromkeys(routes):
             self.routes.append(route)
             run.journal.append(EventKind.MEASURED, "route", **vars(route))
@@ -237,7 +237,7 @@ class FailoverRun:
         numbers = [make_point(self.fleet, self.run, start.server, show).number for start in moves]
         stopped = []
         for start, number in zip(moves, numbers, strict=True):
-            # Scheduled copies go on, and may have replaced the point by an equal one.
+            # Scheduled copies continue, and may have replaced the point by an equal one.
             point = find_point(self._open_target(start.server).read_points(start.server.id))
             if not point or point.manifest.number < number or not point.manifest.was_stopped:
                 raise build_stale_error(start.server.label)

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import Any
 
-from govcloud.errors import GateRefused, GovcloudError, OutsideFailed, SiteUnreachable
+from govcloud.errors import AnswerNo, GateRefused, GovcloudError, OutsideFailed, SiteUnreachable
 from govcloud.parallel import BackgroundCalls
 from govcloud.text import Text
 from inventories.certificates import create_ca, issue_certificate
@@ -43,7 +43,7 @@ from stacks.recovery_points.catalogue import (
     remove_unfinished,
     start_point_snapshots,
 )
-from stacks.recovery_points.description import SourceDisk, describe_server, find_server, refuse_server
+from stacks.recovery_points.description import SourceDisk, describe_server, find_server
 from stacks.recovery_points.failover_site import RETURNED, find_failover
 from stacks.recovery_points.pause import resume_server
 from stacks.recovery_points.storage import (
@@ -201,9 +201,8 @@ class ServerCopy:
             what = Text(
                 "the server's disks changed while they were snapshotted", "创建快照期间该服务器的磁盘发生了变化"
             )
-            raise refuse_server(
-                "server-not-at-rest", server.id, what, Text("the next run tries again", "下次运行会重试")
-            )
+            fix = Text("the next run tries again", "下次运行会重试")
+            raise AnswerNo(what, code="server-not-at-rest", where=server.id, fix=fix)
         copied = [self._copy_disk(*one) for one in zip(described.disks, capture.sources, volumes, strict=True)]
         snapshots = start_point_snapshots(stored, [volume["id"] for volume in volumes])
         for snapshot, disk in zip(snapshots, described.disks, strict=True):

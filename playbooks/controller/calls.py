@@ -45,7 +45,8 @@ Message = tuple[str, Any]
 class CallFailed(OutsideFailed):
     """A host reported that a call failed. `cause` and `detail` are those of its `Failed`, unfiltered."""
 
-    json_kind, code = OutsideFailed.__name__, "host-command-failed"
+    code = "host-command-failed"
+    json_kind = OutsideFailed.__name__
 
     def __init__(self, host: str, cause: str, detail: str) -> None:
         self.cause, self.detail = cause, detail
@@ -56,7 +57,8 @@ class CallFailed(OutsideFailed):
 class OtherRevision(OutsideFailed):
     """A host lacks what this version's calls rely on. The call did not start."""
 
-    json_kind, code = OutsideFailed.__name__, "host-version-differs"
+    code = "host-version-differs"
+    json_kind = OutsideFailed.__name__
 
     def __init__(self, host: str) -> None:
         super().__init__(

@@ -12,7 +12,7 @@ from typing import Any, Literal
 from govcloud.errors import AnswerNo
 from govcloud.text import Text
 from stacks.isolated_network.api import CINDER, GLANCE, NOVA
-from stacks.recovery_points.description import ServerDescription, refuse_server, select_boot_properties
+from stacks.recovery_points.description import ServerDescription, select_boot_properties
 from stacks.recovery_points.pause import pause_server, read_state
 from stacks.recovery_points.storage import TIMEOUT_S, TIMEOUT_S_PER_GB, OwnStorage, await_cinder, await_state
 from topology.model.whole_servers import Protect
@@ -57,7 +57,7 @@ def capture_disks(
                     "the server has several disks, whose snapshots agree only if it is paused or quiesced",
                     "该服务器有多块磁盘，只有暂停或静默后各盘的快照才一致",
                 )
-                raise refuse_server("server-needs-pause", server.id, what, _ALLOW_PAUSE)
+                raise AnswerNo(what, code="server-needs-pause", where=server.id, fix=_ALLOW_PAUSE)
             before_pause()
             stack.enter_context(pause_server(api, entry, server.id, protect.max_pause))
             state = "PAUSED"
@@ -130,7 +130,7 @@ def _build_unquiesced_error(server: ServerDescription) -> AnswerNo:
         "Nova guarantees quiescing only for a server that was booted from a volume with os_require_quiesce=yes",
         "只有从带 os_require_quiesce=yes 的云硬盘启动的服务器，Nova 才保证静默",
     )
-    return refuse_server("server-cannot-quiesce", server.id, what, _ALLOW_PAUSE)
+    return AnswerNo(what, code="server-cannot-quiesce", where=server.id, fix=_ALLOW_PAUSE)
 
 
 def _build_changed_error(server: ServerDescription, state: str) -> AnswerNo:
@@ -142,4 +142,4 @@ def _build_changed_error(server: ServerDescription, state: str) -> AnswerNo:
         "the next run tries again; if snapshots take longer than the pause, raise `protect.max_pause`",
         "下次运行会重试；若快照耗时超过暂停时限，请加大 `protect.max_pause`",
     )
-    return refuse_server("server-not-at-rest", server.id, what, fix)
+    return AnswerNo(what, code="server-not-at-rest", where=server.id, fix=fix)

@@ -67,10 +67,6 @@ class ServerDescription(BaseModel, frozen=True):
     rules: dict[str, list[dict[str, Any]]]
 
 
-def refuse_server(code: str, server: str, what: Text, fix: Text) -> AnswerNo:
-    return AnswerNo(what, code=code, where=server, fix=fix)
-
-
 def find_server(api: SiteApi, server: str, project: str) -> Any:
     """Return Nova's record of a server, or of the one that replaced it in a failback. Raises AnswerNo if it is gone."""
     current = server
@@ -82,11 +78,11 @@ def find_server(api: SiteApi, server: str, project: str) -> Any:
         current = row["metadata"].get(REPLACED_BY, "")
         if not re.fullmatch(r"[0-9a-f-]{36}", current):
             return row
-    raise refuse_server(
-        "server-not-found",
-        server,
+    raise AnswerNo(
         Text(f"the project {project} at {api.site} has no such server", f"{api.site} 的项目 {project} 中没有该服务器"),
-        Text("run `govcloud discover`, and correct `servers`", "请执行 `govcloud discover` 并更正 `servers`"),
+        code="server-not-found",
+        where=server,
+        fix=Text("run `govcloud discover`, and correct `servers`", "请执行 `govcloud discover` 并更正 `servers`"),
     )
 
 
@@ -136,7 +132,7 @@ def describe_server(api: SiteApi, row: Any) -> ServerDescription:
 def _require_copyable(row: Any, volumes: list[Any], root: SourceDisk) -> None:
     def refuse(what: Text) -> AnswerNo:
         fix = Text("move the data to a plain volume of this server", "请把数据迁到该服务器独用的未加密云硬盘")
-        return refuse_server("server-disk-unsupported", row["id"], what, fix)
+        return AnswerNo(what, code="server-disk-unsupported", where=row["id"], fix=fix)
 
     for volume in volumes:
         name = volume["id"]
