@@ -31,6 +31,10 @@ SECTIONS: dict[str, dict[Text, tuple[str, ...]]] = {
         Text("Run the lab", "运行实验环境"): ("check", "up", "status", "shell", "down"),
         Text("Inject faults", "注入故障"): ("cut", "slow", "power", "heal"),
     },
+    "protect": {
+        Text("Copy and check", "复制与检查"): ("run", "verify", "test", "status"),
+        Text("Return and remove", "回切与清理"): ("failback", "remove"),
+    },
     "state": {
         Text("Inspect", "查看"): ("list", "verify", "export"),
         Text("Repair and move", "修复与迁移"): ("sync", "adopt", "recover", "import", "move"),

@@ -213,9 +213,10 @@ COMMAND_HELP: dict[str, CommandHelp] = {
     ),
     "timers": CommandHelp(
         Text(
-            "Write the systemd units for certificates, restore tests, readiness, drills, server copies and usage. "
+            "Write the systemd units for recurring work. "
+            "They renew certificates, test restores, check readiness, run drills and copy servers. "
             "Usage is recorded if the topology has `billing`, or with --every.",
-            "生成证书续期、恢复测试、就绪检查、演练、整机复制与用量采集的 systemd 单元。"
+            "生成定期任务的 systemd 单元。这些任务包括证书续期、恢复测试、就绪检查、演练和整机复制。"
             "拓扑含 `billing` 或指定 --every 时才采集用量。",
         ),
         (f"govcloud timers {_EXAMPLE}", f"govcloud timers {_EXAMPLE} --schedule 'Tue 03:00' --output units"),
@@ -333,7 +334,7 @@ COMMAND_HELP: dict[str, CommandHelp] = {
         Text(
             "Sign an attestation that a lost site's databases and protected servers are off. "
             "Needed when both the site's hosts and its OpenStack API are unreachable.",
-            "签署断电确认，证明失效中心的数据库及受保护的服务器已关闭；在其主机与云平台均不可达时使用。",
+            "签署断电确认，证明失效中心的数据库及受保护的服务器已关闭。在其主机与云平台均不可达时使用。",
         ),
         (f"govcloud vouch {_EXAMPLE} --site donghai {_SIGNER} --output donghai.off",),
     ),

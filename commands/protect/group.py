@@ -28,7 +28,7 @@ _VERIFY = CommandHelp(
 )
 _TEST = CommandHelp(
     Text(
-        "Boot each application's recovery points in an isolated network, run its probe, and remove the copies.",
+        "Boot each application's recovery points in an isolated network. Run its probe, and remove the copies.",
         "在隔离网络中启动各应用的恢复点，执行其探针，然后清除测试副本。",
     ),
     (
@@ -65,7 +65,7 @@ _STATUS = CommandHelp(
 )
 _REMOVE = CommandHelp(
     Text(
-        "Delete the recovery points, snapshots and movers of what the topology no longer protects.",
+        "Delete the recovery points, snapshots and movers of what is no longer protected.",
         "删除拓扑已不再保护的服务器的恢复点、快照和复制代理。",
     ),
     ("govcloud protect remove city.yaml", "govcloud protect remove city.yaml --application health-registry"),
@@ -86,6 +86,7 @@ Applications = Annotated[
     list[str] | None,
     typer.Option(
         "--application",
+        metavar="NAME",
         help=Text("only this application (DEPARTMENT-APPLICATION); repeatable", "仅限该应用（部门-应用）；可重复").say(
             LANG
         ),
@@ -102,7 +103,8 @@ Forever = Annotated[
     ),
 ]
 Parallel = Annotated[
-    int, typer.Option(min=1, max=12, help=Text("servers to work on at a time", "同时处理的服务器数").say(LANG))
+    int,
+    typer.Option(min=1, max=12, metavar="N", help=Text("servers to work on at a time", "同时处理的服务器数").say(LANG)),
 ]
 
 protect = create_group(
