@@ -95,6 +95,7 @@ RELEASE_GROUPS = {
     "virtual-postgresql": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",),
     "virtual-application": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[application",),
     "virtual-machines": ("lab/virtual/",),
+    "whole-servers": ("lab/whole_servers/",),
     "stock": ("stock/",),
 }
 """Prefixes of test IDs below tests/. They join files that share a lab, and split files that would exceed an hour."""

@@ -15,6 +15,7 @@ from topology.language.introspection import walk_object_types
 from topology.language.schema_errors import SCHEMA_ERROR_SPECS
 from topology.language.text_rules import TEXT_RULES
 from topology.review.acceptance import ACCEPTANCE_RULES
+from topology.review.estate import ESTATE_REVIEWS
 from topology.review.run import REVIEW_RULES
 
 PAGE = ROOT / "docs/reference/topology-language.md"
@@ -44,7 +45,8 @@ def test_descriptions_match_the_model_exactly() -> None:
 
 def test_rule_ids_are_unique() -> None:
     """Each ID belongs to one rule, although several error types may share a schema rule."""
-    single = (*TEXT_RULES, *CHECK_RULES, *CHANGE_RULES, *ACCEPTANCE_RULES, *(entry.rule for entry in REVIEW_RULES))
+    reviews = (entry.rule for entry in (*REVIEW_RULES, *ESTATE_REVIEWS))
+    single = (*TEXT_RULES, *CHECK_RULES, *CHANGE_RULES, *ACCEPTANCE_RULES, *reviews)
     rules = {*single, *LEDGER_RULES, *(entry.rule for entry in SCHEMA_ERROR_SPECS)}
 
     assert len(rules) == len(RULES)
