@@ -53,6 +53,9 @@ class Controller:
                 print(f"{time.strftime('%X')} died behind {new[-1]}", flush=True)
                 passed, behind = [*passed, *new], [*behind, new[-1]]
                 run = next(iter(self._journals() - others)).parent
+                if f'"{EventKind.RUN_ENDED}"' in (run / "journal.jsonl").read_text(encoding="utf-8"):
+                    # The last fence is lifted only milliseconds before the end, so there can be nothing to resume.
+                    return behind, self.govcloud.run("report", "show", run, "--json", expect=None)
                 if len(behind) % 2 == 0:
                     shutil.rmtree(run)
                 started = self.govcloud.start("drill", "resume", self.topology, "--json")
