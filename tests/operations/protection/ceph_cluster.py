@@ -98,7 +98,7 @@ def write_configuration(cluster: CephCluster, fsid: str, port: int) -> None:
     cluster.config.write_text(CONFIG.format(fsid=fsid, port=port, folder=cluster.folder, libraries=libraries))
     variables = (
         f"CEPH_CONF={cluster.config}",
-        f"LD_LIBRARY_PATH={libraries}:{libraries}/ceph",
+        f"LD_LIBRARY_PATH={libraries}:{libraries}/ceph:{root}/lib/{libraries.name}",
         f"PYTHONPATH={root}/usr/lib/python3/dist-packages",
     )
     cluster.programs.mkdir()

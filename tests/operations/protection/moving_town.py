@@ -71,7 +71,8 @@ class MovingTown:
         }
         for site in self.sites.values():
             site.install()
-            site.add("servers", id="mover", name="govcloud-mover.oldtown.health", status="ACTIVE", created="")
+            mover = {"id": "mover", "name": "govcloud-mover.oldtown.health", "tenant_id": site.project_id}
+            site.add("servers", status="ACTIVE", created="", **mover)
             site.before, site._lock = self._advance, self.east._lock  # a guest writes between requests of either site
         if not has_real_movers:
             hosts = SimpleNamespace(call=lambda *_: None, close=lambda: None)
