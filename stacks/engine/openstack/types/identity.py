@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from stacks.engine.openstack.api import OpenStackApi
 from stacks.engine.openstack.canonical import normalize_set
-from stacks.engine.openstack.resource import CONFLICT_SECONDS
+from stacks.engine.openstack.resource import CONFLICT_SECONDS, build_request_body
 from stacks.engine.openstack.specs import (
     ApiObject,
     Inputs,
@@ -19,6 +19,7 @@ from stacks.engine.openstack.specs import (
     no_creation_time,
 )
 from stacks.engine.openstack.types.properties import DESCRIPTION, NAME, REGION
+from stacks.engine.provider import ApiRejected
 
 _PROPAGATION_SECONDS = 5.0
 """The seconds for which a new Keystone object may be invisible to another Keystone node or database connection."""
@@ -30,6 +31,8 @@ _INACTIVITY_OPTION, _INACTIVITY_OUTPUT = "ignore_user_inactivity", "__ignoreUser
 An account whose password never expires is a service account, which may go unused for months, so it gets this exemption.
 The Pulumi provider has no input for the option.
 """
+_NO_INACTIVITY_OPTION = "govcloud_inactivity_option_unsupported"
+"""Marks an account whose Keystone, Train or Ussuri, refused that option, so that no later run asks again."""
 _USER_OPTIONS = {
     "ignoreChangePasswordUponFirstUse": "ignore_change_password_upon_first_use",
     "ignoreLockoutFailureAttempts": "ignore_lockout_failure_attempts",
@@ -56,7 +59,8 @@ def _options(inputs: Inputs, names: frozenset[str]) -> ApiObject:
 
 
 def _read_inactivity_exemption(raw: ApiObject, _inputs: Inputs) -> Outputs:
-    return {_INACTIVITY_OUTPUT: True} if (raw.get("options") or {}).get(_INACTIVITY_OPTION) else {}
+    is_settled = (raw.get("options") or {}).get(_INACTIVITY_OPTION) or raw.get(_NO_INACTIVITY_OPTION)
+    return {_INACTIVITY_OUTPUT: True} if is_settled else {}
 
 
 def _find_missing_exemption(inputs: Inputs, outputs: Inputs) -> tuple[str, ...]:
@@ -66,14 +70,27 @@ def _find_missing_exemption(inputs: Inputs, outputs: Inputs) -> tuple[str, ...]:
     return ("ignorePasswordExpiry",) if is_missing else ()
 
 
-def _user_body(_api: OpenStackApi, inputs: Inputs, body: ApiObject) -> ApiObject:
+def _send_user(api: OpenStackApi, method: str, path: str, inputs: Inputs, body: ApiObject) -> ApiObject:
     options = _options(inputs, frozenset(inputs))
-    return body | (inputs.get("extra") or {}) | ({"options": options} if options else {})
+    user = body | (inputs.get("extra") or {}) | ({"options": options} if options else {})
+    try:
+        return dict(api.send(method, "identity", path, {"user": user})["user"])
+    except ApiRejected as refused:
+        # Ussuri has the same API version as Victoria, so only the refusal shows that the option is missing.
+        if refused.status != 400 or _INACTIVITY_OPTION not in options or _INACTIVITY_OPTION not in str(refused):
+            raise
+    del options[_INACTIVITY_OPTION]
+    return dict(api.send(method, "identity", path, {"user": user | {_NO_INACTIVITY_OPTION: True}})["user"])
+
+
+def _create_user(api: OpenStackApi, inputs: Inputs) -> ApiObject:
+    given = [row.name for row in USER.properties if inputs.get(row.name) is not None]
+    return _send_user(api, "POST", "/users", inputs, build_request_body(USER, inputs, given))
 
 
 def _update_user(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:
-    body = _user_body(api, {name: change.new.get(name) for name in change.changed}, change.body)
-    user = dict(api.send("PATCH", "identity", f"/users/{change.id}", {"user": body})["user"])
+    changed = {name: change.new.get(name) for name in change.changed}
+    user = _send_user(api, "PATCH", f"/users/{change.id}", changed, change.body)
     if "password" in change.changed:
         time.sleep(_REVOCATION_SECONDS)
     return user
@@ -147,6 +164,29 @@ def _make_association_spec(
     )
 
 
+USER = ResourceTypeSpec(
+    "openstack:identity/user:User",
+    "identity",
+    "/users",
+    "user",
+    (
+        REGION,
+        NAME,
+        DESCRIPTION,
+        PropertySpec("defaultProjectId", computed=True),
+        PropertySpec("domainId", computed=True),
+        PropertySpec("enabled", bool, default=True),
+        PropertySpec("extra", dict, api="", echo=True),
+        PropertySpec("password", echo=True),
+        *(_user_option_property(name) for name in _USER_OPTIONS),
+    ),
+    creation_time=no_creation_time,
+    natural_key=("name", "domainId"),
+    secret=frozenset({"password"}),
+    hooks=TypeHooks(
+        create=_create_user, update=_update_user, outputs=_read_inactivity_exemption, unapplied=_find_missing_exemption
+    ),
+)
 KINDS = (
     ResourceTypeSpec(
         "openstack:identity/project:Project",
@@ -168,29 +208,7 @@ KINDS = (
         update_method="PATCH",
         hooks=TypeHooks(delete=_delete_project),
     ),
-    ResourceTypeSpec(
-        "openstack:identity/user:User",
-        "identity",
-        "/users",
-        "user",
-        (
-            REGION,
-            NAME,
-            DESCRIPTION,
-            PropertySpec("defaultProjectId", computed=True),
-            PropertySpec("domainId", computed=True),
-            PropertySpec("enabled", bool, default=True),
-            PropertySpec("extra", dict, api="", echo=True),
-            PropertySpec("password", echo=True),
-            *(_user_option_property(name) for name in _USER_OPTIONS),
-        ),
-        creation_time=no_creation_time,
-        natural_key=("name", "domainId"),
-        secret=frozenset({"password"}),
-        hooks=TypeHooks(
-            body=_user_body, update=_update_user, outputs=_read_inactivity_exemption, unapplied=_find_missing_exemption
-        ),
-    ),
+    USER,
     ResourceTypeSpec(
         "openstack:identity/groupV3:GroupV3",
         "identity",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +31,7 @@ _BUILTIN_KEYS = frozenset(
         *("tags", "updated_at", "virtual_size", "visibility"),
     }
 )
+_RETIRED_TAG = "govcloud-retired"
 _READ_ONLY = ("os_", "stores", "direct_url")
 
 
@@ -94,6 +96,25 @@ def _property_patch(there: dict[str, str], change: ObjectUpdate) -> list[ApiObje
     ]
 
 
+def _delete(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
+    """Delete an image, or hide it while Ceph still has disks that were cloned from it. Each call retries the hidden."""
+    try:
+        api.delete("image", f"/images/{id_}")
+    except ApiRejected as refused:
+        if refused.status != 409:
+            raise
+        hide = {"os_hidden": True, "tags": [_RETIRED_TAG]}
+        patch = [{"op": "replace", "path": f"/{key}", "value": value} for key, value in hide.items()]
+        api.send("PATCH", "image", f"/images/{id_}", patch, content_type=_PATCH)
+    query = {"os_hidden": "true", "tag": _RETIRED_TAG, "owner": api.project_id}
+    for raw in api.list_all("image", "/images", "images", query):
+        # The properties include the mark of the owning stack, so another cloud's images are left alone.
+        is_ours = (inputs.get("properties") or {}).items() <= raw.items() and raw["owner"] == api.project_id
+        if is_ours and _RETIRED_TAG in raw["tags"] and raw["id"] != id_:
+            with suppress(ApiRejected):
+                api.delete("image", f"/images/{raw['id']}")
+
+
 def _find(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
     query = {"name": inputs["name"], "owner": api.project_id, "visibility": inputs.get("visibility", "private")}
     return [raw for raw in api.get("image", "/images", query)["images"] if raw["owner"] == query["owner"]]
@@ -144,6 +165,7 @@ IMAGE = ResourceTypeSpec(
         finish=_upload,
         read=_read,
         update=_update,
+        delete=_delete,
         find=_find,
         existing=_find_by_checksum,
         outputs=_outputs,

@@ -9,7 +9,7 @@ import pytest
 
 from stacks.engine.openstack.provider import OpenStackProvider
 from stacks.engine.provider import ApiRejected
-from tests.stacks.engine.openstack.fake_site import FakeSite, Reply, answer
+from tests.stacks.engine.openstack.fake_site import PROJECT, FakeSite, Handler, Reply, answer
 from tests.stacks.engine.openstack.test_resource import INSTANCE, SERVER, SERVERS, shown
 from tests.stacks.engine.openstack.test_sizes import SMALLER, VOLUME, VOLUMES
 
@@ -250,3 +250,52 @@ def test_service_account_is_exempt_from_the_inactivity_rule(site: FakeSite, prov
     assert earlier.replace == ()
     assert [body["user"]["options"] for *_, body in list_writes(site)] == [options, options]
     assert not any(provider.diff(USER, inputs, inputs, outputs).changed for outputs in (updated, created.outputs))
+
+
+@pytest.mark.parametrize("option", ["ignore_user_inactivity", "ignore_password_expiry"])
+def test_service_account_is_created_once_on_a_keystone_without_that_rule(
+    site: FakeSite, provider: OpenStackProvider, option: str
+) -> None:
+    """The refusal is that of Keystone 16 (Train). One of another option is no reason to try again."""
+    inputs = {"name": "builder", "ignorePasswordExpiry": True}
+    message = f"Invalid input for field 'options': Additional properties are not allowed ('{option}' was unexpected)"
+
+    def create(handler: Handler) -> None:
+        user = site.seen[-1].body["user"]
+        refusal = answer(400, {"error": {"message": message}})
+        (refusal if option in user["options"] else answer(201, {"user": {"id": "u", **user}}))(handler)
+
+    site.on("POST", "/identity/v3/users", create)
+
+    if option == "ignore_user_inactivity":
+        assert not provider.diff(USER, inputs, inputs, provider.create(USER, inputs, 20).outputs).changed
+    else:
+        with pytest.raises(ApiRejected):
+            provider.create(USER, inputs, 20)
+        assert len([path for _, path, _ in list_writes(site) if path.endswith("/users")]) == 1
+
+
+def test_image_with_clones_is_hidden_and_deleted_with_the_next_one(site: FakeSite, provider: OpenStackProvider) -> None:
+    kind, images, inputs = "openstack:images/image:Image", "/image/v2/images", {"properties": {"govcloud": "ours"}}
+    hidden = {"id": "old", "owner": PROJECT, "tags": ["govcloud-retired"], "govcloud": "ours"}
+    foreign = [
+        hidden | {"id": "a", "govcloud": "theirs"},
+        hidden | {"id": "b", "owner": "x"},
+        hidden | {"id": "c", "tags": []},
+    ]
+    site.on("GET", images, answer(200, {"images": [hidden, *foreign]}))
+    site.on("DELETE", f"{images}/old", answer(409, {"message": "in use"}), answer(204))
+    site.on("PATCH", f"{images}/old", answer(200, hidden))
+    site.on("DELETE", f"{images}/new", answer(204))
+
+    provider.delete(kind, "old", inputs, {}, 20)
+    provider.delete(kind, "new", inputs, {}, 20)
+
+    writes = [(method, path.removeprefix(images), body) for method, path, body in list_writes(site) if images in path]
+    assert [one[:2] for one in writes] == [
+        ("DELETE", "/old"),
+        ("PATCH", "/old"),
+        ("DELETE", "/new"),
+        ("DELETE", "/old"),
+    ]
+    assert {one["path"]: one["value"] for one in writes[1][2]} == {"/os_hidden": True, "/tags": hidden["tags"]}
