@@ -32,11 +32,11 @@ read -r version </usr/local/lib/govcloud/VERSION
     echo "govcloud_release_info{release=\"$VERSION_CODENAME\"} 1"
     echo "govcloud_host_package_info{version=\"$version\"} 1"
     if [ -e /var/lib/govcloud/patch.json ] || [ -e /run/reboot-required ]; then echo "govcloud_patch_unfinished 1"; fi
-    # Stratum 10 is what the repositories announce on their own. Where chrony does not run, nothing is said.
+    # Stratum 13 is what the repositories announce on their own. Where chrony does not run, nothing is said.
     declared=$(grep -c '^# time_servers are declared' /etc/chrony/conf.d/govcloud.conf || :)
     if pidof -q chronyd; then
         timeout 2 chronyc -c tracking | awk -F, -v now="$(date +%s)" -v declared="$declared" 'NF > 4 {
-            print "govcloud_time_source{declared=\"" declared "\"} " ($3 > 0 && $3 < 10 && now - $4 < 10800) }'
+            print "govcloud_time_source{declared=\"" declared "\"} " ($3 > 0 && $3 < 13 && now - $4 < 10800) }'
     fi
 } >"$out.$$"
 mv "$out.$$" "$out"

@@ -52,11 +52,12 @@ class Refused(Exception):
 
 @dataclass(frozen=True)
 class DataVolume:
-    """A data volume, its mount point `path`, and the systemd `units` that must not start without it."""
+    """A data volume, its mount point `path`, the systemd `units` that must not start without it, and its size."""
 
     volume: str
     path: Path
     units: tuple[str, ...]
+    size_gb: int = 0
 
     @property
     def former(self) -> Path:
@@ -87,7 +88,14 @@ def prepare_volume(data: DataVolume) -> list[str]:
         if label != LABEL:
             changes = make_file_system(disk, LABEL)
         enable_mount_unit(data, disk)
-    return [*changes, *mount(data, disk), *grow_file_system(data)]
+    elif not read_unit_disk(unit).exists():  # a newer hypervisor can give the same volume a longer name
+        enable_mount_unit(data, disk)
+        changes = [f"found the volume as {disk}"]
+    return [*changes, *mount(data, disk), *grow_file_system(data, disk)]
+
+
+def read_unit_disk(unit: Path) -> Path:
+    return Path(unit.read_text(encoding="utf-8").partition("What=")[2].partition("\n")[0])
 
 
 def release_former_volume(data: DataVolume) -> None:
@@ -96,7 +104,7 @@ def release_former_volume(data: DataVolume) -> None:
     Raises Refused if that volume is still attached and mounted, because it may then hold the only current data.
     """
     unit = get_mount_unit(data)
-    former = Path(unit.read_text(encoding="utf-8").partition("What=")[2].partition("\n")[0])
+    former = read_unit_disk(unit)
     if former.exists() and find_mounted_device(data.path):
         raise Refused(f"{former} is still mounted at {data.path}, in place of volume {data.volume}: unmount it first")
     replace_file(VOLUME_REPLACED, f"{former}\n")
@@ -246,8 +254,19 @@ def mount(data: DataVolume, disk: Path) -> list[str]:
     return changes
 
 
-def grow_file_system(data: DataVolume) -> list[str]:
-    """Grow the file system to the size of its disk."""
+def grow_file_system(data: DataVolume, disk: Path) -> list[str]:
+    """Grow the file system to the volume's size. Raises Refused if the disk does not get that size.
+
+    Cinder reports a new size before it tells Nova, so a guest can see it late or never.
+    """
+    until = time.monotonic() + APPEAR_SECONDS
+    while (size := int(run("blockdev", "--getsize64", str(disk)))) < data.size_gb << 30:
+        if time.monotonic() > until:
+            raise Refused(
+                f"volume {data.volume} should have {data.size_gb} GiB, but this server sees {size / (1 << 30):.1f}. "
+                "Look for `extend_volume` in `openstack server event list`; a hard reboot makes the server see the size"
+            )
+        time.sleep(1)
     before = count_blocks(data.path)
     run("xfs_growfs", str(data.path))
     return [f"grew {data.path}"] if count_blocks(data.path) != before else []
@@ -325,11 +344,12 @@ def main(argv: list[str] | None = None) -> int:
     parser.add_argument("verb", choices=("place", "move"))
     parser.add_argument("--volume", required=True)
     parser.add_argument("--path", type=Path, required=True)
+    parser.add_argument("--size-gb", type=int, default=0, help="wait until the disk has this size")
     parser.add_argument("--units", default="", help="comma-separated services that need the data")
     parser.add_argument("--stop", default="", help="command that stops them cleanly")
     parser.add_argument("--start", default="", help="command that starts them and waits until they are healthy")
     args = parser.parse_args(argv)
-    data = DataVolume(args.volume, args.path, tuple(filter(None, args.units.split(","))))
+    data = DataVolume(args.volume, args.path, tuple(filter(None, args.units.split(","))), args.size_gb)
     try:
         changes = (
             attach_volume(data) if args.verb == "place" else move_data(data, stop_and_start(args.stop, args.start))

@@ -13,6 +13,7 @@
       - place
       - "--volume={{ disk_volume }}"
       - "--path={{ disk_path }}"
+      - "--size-gb={{ disk_gb }}"
       - "--units={{ disk_units | join(',') }}"
   register: disk_placed
   changed_when: "'changed' in disk_placed.stdout"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import runpy
 import time
 from pathlib import Path
@@ -120,3 +121,12 @@ def test_check_mode_sets_no_clock() -> None:
     """The wrong clock is still reported."""
     result, ahead = run_action(16, [1], 0, dry=True)
     assert (result["failed"], ahead) == (True, 16)
+
+
+def test_repositories_leave_room_for_an_isolated_time_server_and_for_their_clients() -> None:
+    """Chrony's example for an isolated server has stratum 10. A client of an orphan's peer is two strata further."""
+    settings = (ROOT / "playbooks/roles/base/templates/chrony.conf.j2").read_text(encoding="utf-8")
+    metrics = (ROOT / "playbooks/host/monitoring/govcloud-host-metrics.sh").read_text(encoding="utf-8")
+    orphan = int(re.search(r"^local stratum (\d+) orphan$", settings, re.MULTILINE)[1])
+
+    assert 10 + 2 < orphan == int(re.search(r"\$3 < (\d+)", metrics)[1]) <= 15 - 2

@@ -10,6 +10,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -80,6 +81,27 @@ def test_a_file_system_grows_with_its_volume(at: DataVolume, tmp_path: Path) -> 
     carry_out("losetup", "--set-capacity", device_of(at))
     assert attach_volume(at) == [f"grew {at.path}"]
     assert data_disk.count_blocks(at.path) > 1.5 * before
+
+
+def test_size_that_the_server_does_not_see_is_refused(at: DataVolume, tmp_path: Path) -> None:
+    attach_volume(at)
+    os.truncate(tmp_path / "volume", 1 << 30)
+    with pytest.raises(Refused, match="should have 1 GiB"):
+        attach_volume(replace(at, size_gb=1))
+    carry_out("losetup", "--set-capacity", device_of(at))
+    assert attach_volume(replace(at, size_gb=1)) == [f"grew {at.path}"]
+
+
+def test_volume_under_a_new_name_keeps_its_data(at: DataVolume) -> None:
+    attach_volume(at)
+    (at.path / "rows").write_text("kept")
+    carry_out("umount", at.path)
+    renamed = data_disk.find_disk(VOLUME).rename(data_disk.DISKS / f"scsi-0QEMU_QEMU_HARDDISK_{VOLUME}")
+
+    attach_volume(at)
+
+    assert data_disk.read_unit_disk(data_disk.get_mount_unit(at)) == renamed
+    assert ((at.path / "rows").read_text(), attach_volume(at)) == ("kept", [])
 
 
 def test_foreign_disk_is_never_written_to(at: DataVolume) -> None:
