@@ -43,7 +43,11 @@ def _parse_chain(domain: str, chain: str) -> list[x509.Certificate]:
         certificates[0].public_key()
         for certificate, issuer in pairwise(certificates):
             certificate.verify_directly_issued_by(issuer)
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm) as error:
+    except UnsupportedAlgorithm as error:
+        what = Text("a certificate uses an unsupported algorithm, such as SM2", "证书使用了不受支持的算法，例如 SM2")
+        fix = Text("ask the issuer for an RSA or ECDSA certificate", "请向签发机构申请 RSA 或 ECDSA 证书")
+        raise InputInvalid(what, code="certificate-unreadable", where=domain, fix=fix) from error
+    except (ValueError, TypeError, InvalidSignature) as error:
         what = Text("the file is not a chain of PEM certificates", "该文件不是 PEM 格式的证书链")
         fix = Text(
             "put the server's certificate first, and follow each certificate with its issuer's certificate",

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from govcloud.errors import GovcloudError
+from govcloud.errors import GovcloudError, InputInvalid
 from govcloud.home import get_state_directory
 from inventories import application_access as access
 from inventories.certificates import create_ca, is_server_only, is_signed_by, issue_certificate, read_alt_names
@@ -21,6 +21,7 @@ from inventories.derive import Inventory
 from inventories.loading import LoadedInventory
 from inventories.operator_credentials import open_vault
 from inventories.outputs import DeployedResources
+from inventories.own_certificates import build_certificate_bundle
 from tests.inventories import application_clouds
 
 NOW = datetime.now(UTC)
@@ -174,3 +175,12 @@ def test_unsuitable_certificate_is_refused_with_its_reason(loaded: LoadedInvento
     }
 
     assert [get_error_code(access.set_application_certificate, loaded, *case) for case in cases.values()] == list(cases)
+
+
+def test_sm2_certificate_is_refused_for_its_algorithm(tmp_path: Path) -> None:
+    key, request = tmp_path / "key", ["req", "-x509", "-new", "-sm3", "-subj", "/CN=a.example.org", "-key"]
+    subprocess.run(["openssl", "ecparam", "-genkey", "-name", "SM2", "-out", key], check=True, timeout=30)
+    chain = subprocess.check_output(["openssl", *request, key], text=True, timeout=30)
+
+    with pytest.raises(InputInvalid, match="SM2"):
+        build_certificate_bundle("a.example.org", chain, key.read_text(), NOW)
