@@ -25,7 +25,7 @@ class Foundation(pulumi.ComponentResource):
         self.outputs: dict[str, Any] = {
             "roles": {name: self._role(name, provider) for name in spec.roles},
             "groups": {name: self._group(name) for name in spec.groups},
-            "flavors": {flavor.name: self._flavor(flavor) for flavor in spec.flavors},
+            "flavors": {flavor.name: self._flavor(flavor, dict(spec.flavor_properties)) for flavor in spec.flavors},
             "images": {image.name: self._image(image, topology_dir) for image in spec.images}
             | {image.name: self._provided_image(image.image, provider) for image in spec.provided_images},
             "external": {edge.net.zone: self._edge(edge) for edge in spec.edges}
@@ -52,7 +52,7 @@ class Foundation(pulumi.ComponentResource):
         group = identity.GroupV3(name, name=name, domain_id=self._domain_id, opts=self._options)
         return group.id
 
-    def _flavor(self, flavor: inputs.FlavorInput) -> pulumi.Output[str]:
+    def _flavor(self, flavor: inputs.FlavorInput, properties: dict[str, str]) -> pulumi.Output[str]:
         made = compute.Flavor(
             flavor.name,
             name=flavor.name,
@@ -60,6 +60,7 @@ class Foundation(pulumi.ComponentResource):
             ram=flavor.ram_gb * 1024,
             disk=flavor.disk_gb,
             is_public=True,
+            extra_specs=properties or None,
             opts=self._options,
         )
         return made.id
@@ -151,6 +152,7 @@ class Foundation(pulumi.ComponentResource):
             ip_version=4,
             gateway_ip=net.gateway,
             enable_dhcp=dhcp,
+            dns_nameservers=list(net.dns_servers) or None,
             allocation_pools=[networking.SubnetAllocationPoolArgs(start=net.first, end=net.last)],
             opts=self._options,
         )

@@ -48,6 +48,7 @@ class NetworkInput:
     gateway: str
     first: str
     last: str
+    dns_servers: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -124,6 +125,7 @@ class ServerSet:
     floating: bool
     servers: tuple[ServerInput, ...]
     entered: bool = False
+    volume_type: str | None = None
 
 
 @dataclass(frozen=True)
@@ -159,6 +161,7 @@ class FoundationInputs:
     provided_edges: tuple[ProvidedEdge, ...] = ()
     provided_images: tuple[ProvidedImage, ...] = ()
     domain: str | None = None
+    flavor_properties: tuple[tuple[str, str], ...] = ()
 
     @property
     def stack(self) -> str:

@@ -23,7 +23,7 @@ def split_pool(net: inputs.NetworkInput, fixed: Iterable[str]) -> Iterator[tuple
 
 
 class ZoneNetwork(pulumi.ComponentResource):
-    """One department's network, subnet and router in one zone. Floating IPs must depend on `routed`."""
+    """One department's network, subnet and router in one zone. Servers and floating IPs must depend on `routed`."""
 
     def __init__(
         self, net: inputs.NetworkInput, tenancy: Tenancy, edge_id: pulumi.Output[str] | None, fixed: Iterable[str]
@@ -39,6 +39,7 @@ class ZoneNetwork(pulumi.ComponentResource):
             ip_version=4,
             gateway_ip=net.gateway,
             enable_dhcp=True,
+            dns_nameservers=list(net.dns_servers) or None,
             allocation_pools=[
                 networking.SubnetAllocationPoolArgs(start=first, end=last) for first, last in split_pool(net, fixed)
             ],

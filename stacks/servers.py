@@ -44,6 +44,7 @@ class ServerGroup(pulumi.ComponentResource):
         self._spec, self._set, self._ground = spec, servers, dependencies
         self._zone = dependencies.networks[servers.zone]
         self._options = pulumi.ResourceOptions(parent=self, provider=dependencies.provider)
+        self._instances: list[compute.Instance] = []
         self.outputs = self._servers()
         self.register_outputs({"servers": self.outputs})
 
@@ -59,7 +60,7 @@ class ServerGroup(pulumi.ComponentResource):
     def _server(self, server: inputs.ServerInput, anti_affinity_group: compute.ServerGroup) -> dict[str, Any]:
         # A separate port keeps its address and lets security groups change without re-creating the server.
         port = self._port(server)
-        instance = self._instance(server, port, anti_affinity_group)
+        self._instances.append(instance := self._instance(server, port, anti_affinity_group))
         floating_ip = self._floating(server, port) if self._set.floating or self._set.entered else None
         volumes = [self._volume(server, instance)] if self._set.volume_gb else []
         return {
@@ -99,6 +100,9 @@ class ServerGroup(pulumi.ComponentResource):
     ) -> compute.Instance:
         # Changing the image would rebuild the server and erase its disk, so a new image applies only to new servers.
         ignore_image = pulumi.ResourceOptions(ignore_changes=["image_id"])
+        # The router can be what serves a guest its SSH key. Nova can put servers that it schedules at the same moment
+        # on one hypervisor in spite of their group, so each waits for the one before it.
+        waits = pulumi.ResourceOptions(depends_on=[*self._zone.routed, *self._instances[-1:]])
         return compute.Instance(
             server.name,
             name=server.name,
@@ -109,7 +113,7 @@ class ServerGroup(pulumi.ComponentResource):
             networks=[compute.InstanceNetworkArgs(port=port.id)],
             scheduler_hints=[compute.InstanceSchedulerHintArgs(group=anti_affinity_group.id)],
             metadata=self._metadata(),
-            opts=pulumi.ResourceOptions.merge(self._options, ignore_image),
+            opts=self._options.merge(ignore_image).merge(waits),
         )
 
     def _metadata(self) -> dict[str, str]:
@@ -142,6 +146,7 @@ class ServerGroup(pulumi.ComponentResource):
             server.name,
             name=server.name,
             size=self._set.volume_gb,
+            volume_type=self._set.volume_type,
             availability_zone=self._spec.volume_zone,
             enable_online_resize=True,
             opts=pulumi.ResourceOptions.merge(self._options, ignore_zone),

@@ -60,13 +60,14 @@ def foundation_inputs(cloud: Cloud, addresses: AddressPlan, site: str, contents:
         ),
         edges=edges,
         zones=tuple(
-            _build_network_input(zone, names.zone_network(cloud.name, zone), addresses.zone_subnet(zone, site))
+            _build_network_input(zone, names.zone_network(cloud.name, zone), addresses.zone_subnet(zone, site), at)
             for zone in tenants
         ),
         base_group=SecurityGroup(base_group_name(cloud.name), ingress_rules.shared_ingress_rules(cloud, site)),
         provided_edges=provided,
         provided_images=tuple(ProvidedImage(name, image) for name, image in sorted(at.images.items())),
         domain=at.domain,
+        flavor_properties=tuple(sorted(at.flavor_properties.items())),
     )
 
 
@@ -106,7 +107,7 @@ def department_inputs(
         edge_network=edge and edge_network(cloud, site, edge),
         availability_zone=at.availability_zone,
         nets=tuple(
-            _build_network_input(zone, f"{department}-{zone}", addresses.subnet(zone, site, department))
+            _build_network_input(zone, f"{department}-{zone}", addresses.subnet(zone, site, department), at)
             for zone in zones
         ),
         security_groups=tuple(groups.values()),
@@ -127,9 +128,10 @@ def _list_flavors(cloud: Cloud) -> tuple[FlavorInput, ...]:
     return tuple(FlavorInput(name, size.vcpus, size.ram_gb, size.disk_gb) for name, size in sorted(named.items()))
 
 
-def _build_network_input(zone: str, name: str, subnet: IPv4Network) -> NetworkInput:
-    usable = allocation_pool(subnet)
-    return NetworkInput(zone, name, str(subnet), str(gateway_address(subnet)), str(usable.first), str(usable.last))
+def _build_network_input(zone: str, name: str, subnet: IPv4Network, site: Site) -> NetworkInput:
+    usable, gateway = allocation_pool(subnet), str(gateway_address(subnet))
+    resolvers = tuple(dict.fromkeys(map(str, site.dns_servers)))
+    return NetworkInput(zone, name, str(subnet), gateway, str(usable.first), str(usable.last), resolvers)
 
 
 def _build_quota(department: Department, operator_ips: int) -> QuotaInput:
@@ -220,6 +222,7 @@ def _application_sets(
                 ServerInput(server_name(application.name, number), planned[template.zone].get((owner, number)))
                 for number in range(1, cloud.servers_of(application.spec, site) + 1)
             ),
+            volume_type=cloud.sites[site].volume_type,
         )
 
 
@@ -245,6 +248,7 @@ def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Serv
             floating=application is not None and cloud.get_template(application.spec).floating,
             servers=tuple(ServerInput(host, planned[name, n]) for n, host in enumerate(hosts, 1)),
             entered=cloud.sites[site].access.floating,
+            volume_type=service.volume_type or cloud.sites[site].volume_type,
         )
 
 

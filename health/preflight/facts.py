@@ -232,6 +232,7 @@ class SiteFacts:
     free_capacity: tuple[FreeCapacity, ...] | GovcloudError = NOT_QUERIED
     hosts: tuple[ComputeHost, ...] | GovcloudError = NOT_QUERIED
     pools: tuple[CinderPool, ...] | GovcloudError = NOT_QUERIED
+    volume_types: Mapping[str, str] | GovcloudError = NOT_QUERIED
     hypervisors: frozenset[str] | GovcloudError = NOT_QUERIED
     """The hypervisor types, as Nova names them."""
     images: tuple[GlanceImage, ...] | GovcloudError = NOT_QUERIED

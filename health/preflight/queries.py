@@ -286,6 +286,7 @@ FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {
     "segments": _count_free_segments,
     "free_capacity": lambda context: read_free_capacity(context.apis),
     "hosts": _read_compute_hosts,
+    "volume_types": lambda context: read_volume_types(context.apis, context.needs),
     "pools": lambda context: read_cinder_pools(context.apis, context.needs),
     "hypervisors": _read_hypervisor_types,
     "images": _read_images,
@@ -332,7 +333,20 @@ def read_cinder_pools(apis: OpenStackReader, needs: SiteRequirements) -> tuple[C
         elsewhere = {service["host"] for service in services} - here
         # The pools of a clustered backend carry the cluster's name, so only those known to be elsewhere are dropped.
         pools = [pool for pool in pools if here and pool["name"].partition("#")[0] not in elsewhere]
-    return tuple(parse_cinder_pool(pool["name"], pool.get("capabilities") or {}) for pool in pools)
+    # Several cinder-volume services can each report the same Ceph pool.
+    distinct = {}
+    for pool in pools:
+        (host, _, name), capabilities = pool["name"].partition("#"), pool.get("capabilities") or {}
+        distinct[capabilities.get("location_info") or host, name] = parse_cinder_pool(pool["name"], capabilities)
+    return tuple(distinct.values())
+
+
+def read_volume_types(apis: OpenStackReader, needs: SiteRequirements) -> Mapping[str, str]:
+    """Return the names of the volume types that every project may use, by ID, if the topology names any."""
+    if not any(servers.volume_type for servers in needs.servers):
+        return {}
+    listed = apis.get("block-storage", "/types", {"is_public": "true"})["volume_types"]
+    return {one["id"]: one["name"] for one in listed}
 
 
 def parse_cinder_pool(name: str, capabilities: Mapping[str, Any]) -> CinderPool:

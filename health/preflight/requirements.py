@@ -55,6 +55,7 @@ class RequiredServers:
     flavor: FlavorInput
     image: str
     volume_gb: int
+    volume_type: str | None = None
 
 
 @dataclass(frozen=True)
@@ -175,6 +176,7 @@ def _list_required_servers(shards: tuple[Shard, ...], sizes: Mapping[str, Flavor
                         flavor,
                         server_set.image,
                         server_set.volume_gb,
+                        server_set.volume_type if server_set.volume_gb else None,
                     )
 
 

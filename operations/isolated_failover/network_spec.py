@@ -57,8 +57,9 @@ def build_network_spec(
         flavor = (foundation.get("flavors") or {}).get(names.flavor_name(cloud.name, size))
         if not image or not flavor:
             raise _build_undeployed_error(plan.site, service_name)
+        volume_type = service.volume_type or site.volume_type  # a copy of encrypted data must be encrypted too
         return IsolatedServerSpec(
-            name, service_name, address, image, flavor, size.vcpus, size.ram_gb, volume_gb, traffic
+            name, service_name, address, image, flavor, size.vcpus, size.ram_gb, volume_gb, traffic, volume_type
         )
 
     access = describe_server(ACCESS_SERVER, find_access_service(cloud, plan), plan.access_address, 0)

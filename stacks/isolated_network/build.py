@@ -141,8 +141,8 @@ class NetworkBuilder:
 
     def _create_volume(self, server: IsolatedServerSpec) -> str:
         fields = {"name": server.name, "description": self._spec.mark, "size": server.volume_gb}
-        if self._spec.volume_zone:
-            fields["availability_zone"] = self._spec.volume_zone
+        placement = {"availability_zone": self._spec.volume_zone, "volume_type": server.volume_type}
+        fields |= {key: value for key, value in placement.items() if value}
         return str(self._api.send(CINDER, "POST", "/volumes", {"volume": fields})["volume"]["id"])
 
     def _create_server(self, server: IsolatedServerSpec, ports: Sequence[str], volume: str | None) -> str:

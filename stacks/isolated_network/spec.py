@@ -45,6 +45,7 @@ class IsolatedServerSpec:
     ram_gb: int
     volume_gb: int
     traffic: tuple[AllowedTraffic, ...]
+    volume_type: str | None = None
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
@@ -152,6 +153,7 @@ def find_drift(workspace: Workspace, options: RunOptions, backends: DeployBacken
             items += [
                 *_parity_drift(existing, site, inventory),
                 *undeclared_drift(workspace, site, inventory, managed[site], unseen),
+                *find_shared_hypervisors(site, inventory, managed[site]),
             ]
     unknown = [*unreachable.items(), *((workspace.shard(stack).site, why) for stack, why in blocked.items())]
     unknown += [(site, inventory) for site, inventory in inventories.items() if isinstance(inventory, GovcloudError)]
@@ -188,6 +190,16 @@ def _parity_drift(built: tuple[Shard, ...], site: str, inventory: SiteInventory)
             continue  # reported as an undeclared resource, with its id
         detail = f"{found.expected or '-'} -> {found.actual or '-'}"
         yield DriftItem(site, kind, f"{found.aspect} {found.name}", detail)
+
+
+def find_shared_hypervisors(site: str, inventory: SiteInventory, managed: frozenset[str]) -> Iterator[DriftItem]:
+    """Yield the replicas that one hypervisor's failure would stop together. A forced migration ignores their group."""
+    together = defaultdict(list)
+    for server in inventory.resources:
+        if server.placement and server.id in managed:
+            together[server.project, server.placement].append(server.name)
+    for names in (sorted(names) for names in together.values() if len(names) > 1):
+        yield DriftItem(site, DriftKind.CHANGED, f"server {', '.join(names)}", "separate hypervisors -> the same one")
 
 
 def undeclared_drift(

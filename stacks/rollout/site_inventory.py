@@ -35,6 +35,7 @@ class SiteResource:
 
     `parent_id` is the id of the resource that contains it. `remove` deletes it, and is None if it may hold data or be
     in use. `made` says when and by whom it was created, as far as OpenStack records that.
+    A server's `placement` is its application or service, and Nova's hash of its hypervisor.
     """
 
     kind: str
@@ -45,6 +46,7 @@ class SiteResource:
     made: str = ""
     remove: Callable[[], object] | None = field(default=None, compare=False)
     role: str = ""
+    placement: tuple[str, str] | None = None
 
 
 @dataclass(frozen=True)
@@ -138,9 +140,17 @@ def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Read
             if item.project_id in projects or parse_owner(mark).partition(".")[0] == cloud or is_overdue_test:
                 by = user(item.user_id) if getattr(item, "user_id", None) else ""
                 creation = f"{item.created_at or ''} {by}".strip()
-                yield SiteResource(kind, item.id, item.name or "", projects.get(item.project_id, ""), made=creation)
+                project, placement = projects.get(item.project_id, ""), _read_placement(item)
+                yield SiteResource(kind, item.id, item.name or "", project, made=creation, placement=placement)
 
     return list_resources
+
+
+def _read_placement(item: Any) -> tuple[str, str] | None:
+    if not getattr(item, "host_id", None):
+        return None
+    metadata = item.metadata or {}
+    return f"{metadata.get('govcloud_service', '')}/{metadata.get('application', '')}", item.host_id
 
 
 def _user_name(connection: Connection, id_: str) -> str:

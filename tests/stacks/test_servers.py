@@ -1,4 +1,4 @@
-"""Tests of the availability zone of volumes, with the real program and engine."""
+"""Tests of servers and of the settings that they take from their site, with the real program and engine."""
 
 from __future__ import annotations
 
@@ -40,3 +40,41 @@ def test_volume_zone_applies_only_to_new_volumes(tmp_path: Path, monkeypatch: py
         "data-portal-2": "cinder-1",
         "data-portal-3": "cinder-2",
     }
+
+
+def build_east(folder: Path, monkeypatch: pytest.MonkeyPatch, data: dict) -> tuple[MemorySite, EmbeddedEngine]:
+    monkeypatch.setattr(embedded, "read_site_access", lambda _: REACH)
+    site = MemorySite()
+    engine = EmbeddedEngine(folder, SecretsCipher("a passphrase"), site.connect, folder, 4)
+    for shard in small.shards(data):
+        if shard.stack in {"smallcity.east.foundation", "smallcity.east.data"}:
+            assert engine.build(shard, EngineOptions()).failures == []
+    return site, engine
+
+
+def test_settings_of_the_site_reach_its_resources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    data, pages = small.topology(), {"hw:mem_page_size": "large"}
+    data["sites"]["east"] |= {"volume_type": "ssd", "flavor_properties": pages, "dns_servers": ["10.250.0.53"]}
+    data["services"]["citizen-db"]["volume_type"] = "luks"
+
+    site, _ = build_east(tmp_path, monkeypatch, data)
+
+    def select(kind: str) -> list[dict]:
+        return [inputs for type_, inputs in site.objects.values() if type_.endswith(f":{kind}")]
+
+    types = {one["name"]: one["volumeType"] for one in select("Volume")}
+    assert (types["citizen-db-east-1"], types["data-portal-1"]) == ("luks", "ssd")
+    assert {str(one["extraSpecs"]) for one in select("Flavor")} == {str(pages)}
+    resolvers = {(one["enableDhcp"], *one.get("dnsNameservers", ())) for one in select("Subnet")}
+    assert resolvers == {(True, "10.250.0.53"), (False,)}
+
+
+def test_server_waits_for_its_router_and_the_previous_replica(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    data = small.topology()
+    data["templates"]["web"]["count"] = 2
+
+    _, engine = build_east(tmp_path, monkeypatch, data)
+
+    first, second = (one for one in engine.resources("smallcity.east.data") if ":Instance::data-portal" in one["urn"])
+    assert first["urn"] in second["dependencies"]
+    assert any(":RouterInterface::" in urn for urn in first["dependencies"])

@@ -255,6 +255,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "Size in GiB of each server's data volume, which holds databases and backups; 0 uses the root disk.",
             "每台服务器的数据卷大小（GiB），存放数据库与备份；0 表示存放在系统盘。",
         ),
+        "volume_type": Text(
+            "The Cinder type of the data volumes at every site, such as an encrypted one; default: the site's.",
+            "各中心数据卷的 Cinder 类型，如加密类型；默认为所在中心的设置。",
+        ),
         "openings": Text(
             "Ingress rules in addition to those that the service's kind needs.",
             "除该类服务自身所需之外，服务器另行开放的端口。",

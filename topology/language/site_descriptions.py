@@ -40,6 +40,18 @@ SITE_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The Cinder availability zone of new volumes; Cinder's default if omitted.",
             "新建卷所在的 Cinder 可用区；省略时用 Cinder 的默认值。",
         ),
+        "volume_type": Text(
+            "The Cinder type of the site's volumes; Cinder's default if omitted.",
+            "本中心云硬盘的 Cinder 类型；省略时用 Cinder 的默认值。",
+        ),
+        "flavor_properties": Text(
+            "The extra specs of every flavor at the site, such as `hw:mem_page_size: large`.",
+            "本中心各规格的附加属性，如 `hw:mem_page_size: large`。",
+        ),
+        "dns_servers": Text(
+            "The resolvers that the site's servers get by DHCP; Neutron's own if omitted.",
+            "本中心的服务器通过 DHCP 获得的 DNS 服务器；省略时用 Neutron 自带的。",
+        ),
         "domain": Text(
             "The name of the Keystone domain for the cloud's projects, groups and accounts; Keystone's default domain "
             "if omitted.",

@@ -114,6 +114,9 @@ class Site(Strict):
     roles: Mapping[RoleName, OpenStackName] = {}
     availability_zone: OpenStackName | None = None
     volume_zone: OpenStackName | None = None
+    volume_type: OpenStackName | None = None
+    flavor_properties: Mapping[OpenStackName, OpenStackName] = {}
+    dns_servers: Annotated[tuple[Address, ...], Field(max_length=3)] = ()
     domain: OpenStackName | None = None
     access: Access = Access()
     power_off: PowerOff | None = None

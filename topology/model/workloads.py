@@ -15,6 +15,7 @@ from topology.model.values import (
     Count,
     Duration,
     Name,
+    OpenStackName,
     ParameterName,
     ParameterValue,
     Port,
@@ -84,6 +85,7 @@ class Service(Strict):
     flavor: FlavorSize = FlavorSize(vcpus=1, ram_gb=1, disk_gb=10)
     image: Name = "debian-12"
     volume_gb: Size = 0
+    volume_type: OpenStackName | None = None
     openings: tuple[Opening, ...] = ()
     webhook: Webhook | None = None
     connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from urllib.parse import urlsplit
 
 from govcloud.text import Text
 from topology.diagnostics.rules import Problem
@@ -82,6 +83,21 @@ def _find_shared_hosts(context: ReviewContext) -> Iterator[Problem]:
 _SEPARATE_HOST_FIX = Text("use a different host for at least one site", "请至少为一个中心另行指定")
 
 
+def _find_unresolvable_names(context: ReviewContext) -> Iterator[Problem]:
+    cloud = context.cloud
+    for name, site in cloud.sites.items():
+        webhooks = (one.webhook for one in cloud.services.values() if one.webhook and one.placement.get(name))
+        hosts = (*site.time_servers, *(urlsplit(url).hostname or "" for url in webhooks))
+        outside = [host for host in hosts if "." in host.strip("0123456789.") and not host.endswith(".internal")]
+        if outside and not site.dns_servers:
+            message = Text(
+                f"the hosts at {name} must resolve {outside[0]}, but by default Neutron gives them no working resolver",
+                f"{name} 的主机须解析 {outside[0]}，而 Neutron 默认不提供可用的 DNS 服务器",
+            )
+            fix = Text("set the site's `dns_servers`, or use an address", "请设置该中心的 `dns_servers`，或改用地址")
+            yield Problem(("sites", name), message, fix)
+
+
 def _find_missing_images(context: ReviewContext) -> Iterator[Problem]:
     for name, file in context.images.items():
         if not file.is_readable:
@@ -141,6 +157,12 @@ LIMIT_REVIEWS = (
         "No single host failure blocks access to all sites or disrupts all their clocks.",
         "单台主机失效不应导致所有中心都无法进入，或所有时钟同时出错。",
         _find_shared_hosts,
+    ),
+    warning_rule(
+        "T579",
+        "Hosts can resolve the names of their time servers and webhook.",
+        "主机须能解析其时间服务器和 webhook 的域名。",
+        _find_unresolvable_names,
     ),
     warning_rule("T611", "Every image file exists and is readable.", "镜像文件须存在且可读。", _find_missing_images),
     warning_rule(

@@ -198,6 +198,23 @@ def _check_compute_hosts(needs: SiteRequirements, facts: SiteFacts) -> Iterator[
         yield _check_anti_affinity(max(needs.servers, key=lambda server_set: server_set.count), host_count)
     if needs.volumes_gb and VOLUME_SERVICE in require_fact(facts.services):  # check P02 reports a missing Cinder
         yield from _check_block_storage(needs, facts)
+        yield from _check_volume_types(needs, facts)
+
+
+def _check_volume_types(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
+    for wanted in sorted({servers.volume_type for servers in needs.servers if servers.volume_type}):
+        types = require_fact(facts.volume_types)
+        if wanted not in {*types, *types.values()}:
+            names = ", ".join(sorted(types.values())) or "-"
+            yield failed(
+                Text(
+                    f"Cinder has no public volume type {wanted}; it has: {names}",
+                    f"Cinder 没有公开的云硬盘类型 {wanted}；现有：{names}",
+                ),
+                Text("a volume type that every department may use", "各部门均可使用的云硬盘类型"),
+                Text("create that volume type, or make it public", "请创建该类型，或将其设为公开"),
+                Text("correct `volume_type`", "更正 `volume_type`"),
+            )
 
 
 def _check_anti_affinity(largest: RequiredServers, hosts: int) -> PreflightFinding:
@@ -289,11 +306,12 @@ CAPACITY_CHECKS = (
         "P07",
         Text("compute hosts, volumes", "计算节点与存储"),
         Text(
-            "A compute host for each server of the largest server set; a storage backend if servers have volumes.",
-            "计算节点数不少于最大一组同类服务器的台数；有数据卷时需要存储后端。",
+            "A compute host for each server of the largest server set; a storage backend and each named volume type if"
+            " servers have volumes.",
+            "计算节点数不少于最大一组同类服务器的台数；有数据卷时需要存储后端及所指定的云硬盘类型。",
         ),
         _check_compute_hosts,
-        reads=("hosts", "services", "pools"),
+        reads=("hosts", "services", "pools", "volume_types"),
         applies=lambda needs: bool(needs.servers) or bool(needs.declared.availability_zone),
         quick=True,
     ),

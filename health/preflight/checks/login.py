@@ -18,10 +18,10 @@ MIN_API_VERSIONS: dict[str, tuple[int, ...]] = {
     "identity": (3,),
     "network": (2,),
     "image": (2,),
-    "compute": (2, 64),
+    "compute": (2, 79),
     VOLUME_SERVICE: (3,),
 }
-"""The minimum version of each OpenStack API. Nova 2.64 is the microversion used to create server groups."""
+"""The minimum version of each OpenStack API. Nova 2.79 is that of Train, the oldest supported release."""
 ROLE_PURPOSES = {
     "manager": Text("a role for operators, who manage the departments' servers", "运：管理各部门的服务器"),
     "member": Text("a role for users, who create resources in a department's project", "用：在部门项目内创建资源"),
@@ -119,7 +119,11 @@ def _check_api_versions(needs: SiteRequirements, facts: SiteFacts) -> Iterator[P
             observed = Text(
                 f"the {kind} API version is {_format_version(actual)}", f"{kind} 版本为 {_format_version(actual)}"
             )
-            yield failed(observed, requirement, Text("upgrade OpenStack", "请升级 OpenStack"))
+            yield failed(
+                observed,
+                requirement,
+                Text("upgrade OpenStack to Train or later", "请把 OpenStack 升级到 Train 或更新的版本"),
+            )
 
 
 def _missing_service_finding(needs: SiteRequirements, kind: str, requirement: Text) -> PreflightFinding:
@@ -239,8 +243,10 @@ LOGIN_CHECKS = (
         "P02",
         Text("services", "服务"),
         Text(
-            "Keystone v3, Nova (2.64 or newer), Neutron, Glance v2; Cinder v3 where servers have volumes.",
-            "Keystone v3、Nova（2.64 或更新）、Neutron、Glance v2；有数据卷时需要 Cinder v3。",
+            "OpenStack Train or later: Keystone v3, Nova (2.79 or newer), Neutron, Glance v2;"
+            " Cinder v3 where servers have volumes.",
+            "OpenStack Train 或更新的版本：Keystone v3、Nova（2.79 或更新）、Neutron、Glance v2；"
+            "有数据卷时需要 Cinder v3。",
         ),
         _check_api_versions,
         reads=("services",),

@@ -118,6 +118,9 @@
 - rule: T574
   fails: {sites.donghai.time_servers: [ntp-1], sites.anxi.time_servers: [ntp-1], sites.changle.time_servers: [ntp-1]}
   passes: {sites.donghai.time_servers: [ntp-1], sites.anxi.time_servers: [ntp-1], sites.changle.time_servers: [ntp-2]}
+- rule: T579
+  fails: {sites.anxi.time_servers: [ntp.gov.cn]}
+  passes: {sites.anxi.time_servers: [ntp.gov.cn], sites.anxi.dns_servers: [10.250.0.53], sites.donghai.time_servers: [10.250.0.1]}
 - rule: T581
   fails: {services.backups: &app {kind: app, department: government-services, zone: extranet, placement: {donghai: 1, anxi: 1, changle: 1}}}
   passes: {services.backup-desk: *app}

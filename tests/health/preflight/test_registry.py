@@ -78,6 +78,8 @@ def test_check_with_an_unreadable_fact_is_unknown(check: str, fact: str) -> None
     )
     if fact == "physical":
         topology = VLAN
+    elif fact == "volume_types":
+        topology = {"sites/east/volume_type": "ssd"}
     files = {"other": ImageFile("recipe")}
     result = town.result(check, town.needs(topology), files=files, images=(IMAGE,)) if check == "P08" else None
     assert result is None or result.verdict is Verdict.FAIL  # the recipe is there to be judged

@@ -302,3 +302,22 @@ def test_unreachable_site_makes_every_check_unknown(site: FakeSite, entries: Any
     """No check passes or fails."""
     site.close()
     assert set(verdicts(read()).values()) == {Verdict.UNKNOWN}
+
+
+def test_pool_that_several_hosts_report_counts_once(site: FakeSite, entries: Any) -> None:
+    places = {
+        "a@rbd#rbd": "ceph:volumes",
+        "b@rbd#rbd": "ceph:volumes",
+        "a@ssd#rbd": "ceph:ssd",
+        "a@lvm#p": None,
+        "b@lvm#p": None,
+    }
+    pools = [{"name": name, "capabilities": {"location_info": place}} for name, place in places.items()]
+    stock_site.instead(site, "/block-storage/scheduler-stats/get_pools", answer(200, {"pools": pools}))
+    assert len(require_fact(read(None, "pools").pools)) == 4
+
+
+def test_volume_types_are_read_only_if_one_is_named(site: FakeSite, entries: Any) -> None:
+    assert read(None, "volume_types").volume_types == {}
+    site.on("GET", "/block-storage/types", answer(200, {"volume_types": [{"id": "t1", "name": "ssd"}]}))
+    assert read({"sites/east/volume_type": "ssd"}, "volume_types").volume_types == {"t1": "ssd"}

@@ -72,7 +72,7 @@ BASELINE = SiteFacts(
         "identity": ApiVersion((3, 14)),
         "network": ApiVersion((2,)),
         "image": ApiVersion((2, 15)),
-        "compute": ApiVersion((2, 1), (2, 64)),
+        "compute": ApiVersion((2, 1), (2, 79)),
         "block-storage": ApiVersion((3, 0), (3, 70)),
     },
     roles=frozenset({"admin", "manager", "member", "reader"}),

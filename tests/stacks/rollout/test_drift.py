@@ -166,3 +166,15 @@ def test_drift_at_an_unreachable_site_is_unknown(tmp_path: Path, fake_cloud: Fak
     )
     assert report.exit_code == 5
     assert report.document()["sites"] == {"east": "as declared", "west": "unknown"}
+
+
+def test_only_replicas_on_one_hypervisor_are_drift(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+    servers = [("db-1", "roads", "db", "a"), ("db-2", "roads", "db", "b"), ("db-3", "roads", "db", "a")]
+    servers += [("web-1", "roads", "web", "a"), ("db-1", "health", "db", "b")]
+    resources = tuple(
+        SiteResource("server", "1", name, project, placement=(*rest,)) for name, project, *rest in servers
+    )
+
+    code, rows = find(tmp_path, fake_cloud, ManualChanges(resources={"west": resources}))
+
+    assert (code, [(row.kind, row.what) for row in rows]) == (1, [(DriftKind.CHANGED, "server db-1, db-3")])

@@ -82,3 +82,18 @@ def test_inventory_is_read_without_block_storage(site: FakeSite) -> None:
     assert quota() == {"cores": 4, "ram_mb": 8, "servers": 2, "volumes": 3, "disk_gb": 9}
     del site.services["block-storage"]
     assert quota() == {"cores": 4, "ram_mb": 8, "servers": 2}
+
+
+def test_servers_have_their_service_and_hypervisor(site: FakeSite) -> None:
+    places = [("db", "a"), ("db", "a"), ("db", "b"), ("dns", "a"), ("db", "")]
+    rows = [
+        {"id": "s", "tenant_id": PROJECT, "hostId": host, "metadata": {"govcloud_service": name}}
+        for name, host in places
+    ]
+    stock_site.instead(site, "/compute/servers/detail", answer(200, {"servers": rows}))
+
+    found = [
+        one.placement for one in read_site_inventories({"east": "east"}, CLOUD, 4)["east"].resources if one.id == "s"
+    ]
+
+    assert (found[0] == found[1], len(set(found)), found[-1]) == (True, 4, None)
