@@ -74,8 +74,8 @@ def test_run_completes_although_every_controller_is_killed(demo_city: DeployedCi
     # A run that dies amid its faults only heals: the first controller lives longer each time, until plans were gone on with.
     for first in count(1):
         acts, ended = at.kill_behind_each_act(words_for(demo_city, at, kind), first)
-        assert ended.code in {0, 1, 6}, ended.text
-        rows = ended.document["rows"]
+        assert "verdict" in ended.document, ended.text
+        rows = ended.document.get("rows") or ended.document["ledger"]  # a command's summary, or the whole report
         print(f"{kind.scenario}: {len(acts)} died, first behind {acts[0]}; {ended.document['verdict']}, {rows}")
         assert kind.may_lose or rows["lost"] == 0
         assert is_well(demo_city)
