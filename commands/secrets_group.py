@@ -7,11 +7,13 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
+import typer
+
 from commands import options as o
 from commands.deploy import options as m
 from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
 from commands.parameters import build_option
-from commands.registration import command, create_group
+from commands.registration import LANG, command, create_group
 from govcloud.console import Console, Table
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.files import write_atomically
@@ -41,6 +43,20 @@ _VIEWER_HELP = CommandHelp(
     ),
     (f"govcloud secrets viewer {EXAMPLE_TOPOLOGY} --output viewer.pem",),
 )
+_RECEIVER_HELP = CommandHelp(
+    Text(
+        "Store the secret of an alert receiver. It is the URL, with a robot's signing key on a second line, or the "
+        "mail password.",
+        "保存告警接收方的密钥。即其 URL（机器人的签名密钥写在第二行），或邮箱密码。",
+    ),
+    (f"govcloud secrets receiver {EXAMPLE_TOPOLOGY} duty --from-file robot.txt",),
+)
+ReceiverName = Annotated[
+    str, typer.Argument(help=Text("its name under `receivers`", "其在 `receivers` 下的名称").say(LANG))
+]
+ReceiverFile = Annotated[
+    Path, build_option("--from-file", "read it from this file, or - for stdin", "从此文件读取，- 表示标准输入", "FILE")
+]
 ViewerFile = Annotated[Path, build_option("--output", "the file to write (PEM)", "要写入的文件（PEM）", "FILE")]
 
 
@@ -148,6 +164,26 @@ def _warn_unfinished_rotation(console: Console, credentials: CloudSecrets, path:
                 f"轮换处于 {stage} 阶段，旧密钥可能仍然有效。完成轮换：{resume_command}",
             )
         )
+
+
+@command(secrets, "receiver", "secrets", about=_RECEIVER_HELP)
+def receiver(console: Console, path: o.Topology, name: ReceiverName, from_file: ReceiverFile = Path("-")) -> None:
+    from commands.app.secrets import print_stored, read_secret_option
+    from inventories.application_access import store_secret
+    from inventories.receivers import name_receiver_secret, parse_receiver_secret
+    from playbooks.controller.deployed_cloud import open_cloud
+
+    deployed = open_cloud(path, console.note)
+    services = {one: key for key, service in deployed.cloud.services.items() for one in service.receivers}
+    if name not in services:
+        names = ", ".join(services) or "-"
+        what = Text("the topology has no such receiver", "拓扑中没有该接收方")
+        fix = Text(f"choose one of: {names}", f"请从中选择：{names}")
+        raise WrongUsage(what, code="receiver-unknown", where=name, fix=fix)
+    text = read_secret_option(console, from_file, rotate=False) or ""
+    secret = parse_receiver_secret(name, deployed.cloud.services[services[name]].receivers[name], text)
+    hosts = store_secret(deployed.inventory, name_receiver_secret(name), secret, {services[name]}, console.note)
+    print_stored(console, path, hosts)
 
 
 @command(secrets, "viewer", "secrets", about=_VIEWER_HELP)

@@ -23,12 +23,14 @@ SHORTEST_SECRET_LINE = 8
 Shorter lines, such as a closing brace, are too common.
 """
 # An object store may itself be named `application`. The names of its accounts are `operator`, or contain a hyphen.
-_APPLICATION_SECRET_NAME = re.compile(r"application/(?!operator$)\w+|(application-certificate|external-system)/.+\..+")
+_APPLICATION_SECRET_NAME = re.compile(
+    r"application/(?!operator$)\w+|(application-certificate|external-system|alert-receiver)/.+\..+"
+)
 _PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END", re.DOTALL)
 
 
 def is_application_secret(name: str) -> bool:
-    """Return whether the named secret belongs to an application or an external system, and so is not rotated."""
+    """Return whether the named secret belongs to an application or an outside system, and so is not rotated."""
     return _APPLICATION_SECRET_NAME.fullmatch(name) is not None
 
 

@@ -288,10 +288,14 @@ class ObjectServerView(ComponentView):
 
 
 class MonitoringServerView(ComponentView):
-    """The settings of a monitoring server. `webhook` is empty if alerts are not forwarded."""
+    """The settings of a monitoring server."""
 
     cloud = _Variable("monitoring_cloud", str)
-    webhook = _Variable("monitoring_webhook", str)
+
+    @property
+    def receivers(self) -> dict[str, str]:
+        """The kind of each receiver of alerts, by name."""
+        return {name: receiver["kind"] for name, receiver in self._variables["monitoring_receivers"].items()}
 
     @property
     def targets(self) -> tuple[tuple[str, str], ...]:

@@ -29,6 +29,7 @@ from inventories.certificates import (
 from inventories.clusters import is_etcd_client, sql_identifier
 from inventories.dependencies import list_dependents
 from inventories.hosts import HostRegistry, PlannedHost
+from inventories.receivers import build_receiver_secrets
 from inventories.settings.data_flows import derive_flow_passwords
 from inventories.settings.engines import CACHE_SETTINGS
 from inventories.settings.object_store import secret_name, secret_names_by_account
@@ -258,6 +259,7 @@ def secret_variables(registry: HostRegistry, credentials: CloudSecrets) -> dict[
                 }
                 for name in cloud.of_kind("object-store")
             },
+            "receiver_secrets": build_receiver_secrets(cloud, credentials.passwords),
             "backup_passphrase": credentials.passwords[BACKUP_PASSPHRASE_NAME],
             **application_secrets.build_secret_variables(cloud, credentials.passwords),
         }

@@ -10,7 +10,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from govcloud.parallel import Unknown
-from govcloud.text import Text
+from govcloud.text import Text, make_printable
 from health.findings import HealthFinding, failed, known_or_none, probe_failure
 from health.probes.exporter import parse_samples
 from health.probes.http_client import ProbeClient
@@ -20,18 +20,20 @@ from health.smoke_tests.context import SmokeTestContext
 from health.smoke_tests.runner import SmokeTest, SmokeTestFailed
 from inventories.components import Component
 from inventories.fleet import Fleet, Host
+from playbooks.host.monitoring.alert_messages import TEST_ALERT
 from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
 
 HEARTBEAT = "Heartbeat"
 """The name of an alert that always fires, so that its absence shows that alerting is broken."""
 MAX_LOG_AGE_S = 900
 """Maximum age of a host's latest log entry. Even an idle host logs every five minutes."""
+MAX_HEARTBEAT_AGE_S = 120
 Labels = Mapping[str, str]
 TEST_ALERT_ANNOTATIONS = {
     "summary": "A test by govcloud deploy",
     "summary_zh": "govcloud deploy 发出的测试",
-    "action": "No action is needed. This alert shows that the webhook works.",
-    "action_zh": "无需处理。此告警表明 webhook 工作正常。",
+    "action": "No action is needed. This alert shows that the receiver works.",
+    "action_zh": "无需处理。此告警表明接收方工作正常。",
     "runbook_url": "docs/reference/alerts.md#deploytest",
 }
 
@@ -125,12 +127,11 @@ def _check_heartbeat(view: MonitoringView) -> Iterator[HealthFinding]:
             yield failed(host, "Alertmanager gets no alerts from Prometheus", "Alertmanager 收不到 Prometheus 的告警")
 
 
-def _check_webhook(view: MonitoringView) -> Iterator[HealthFinding]:
-    if "WebhookFailing" in view.alert_names:
-        command = "journalctl -u prometheus-alertmanager"
-        yield failed(
-            "", f"alert delivery to the webhook is failing: see {command}", f"webhook 不接收告警：请查看 {command}"
-        )
+def _check_receivers(view: MonitoringView) -> Iterator[HealthFinding]:
+    alerts = (alert for reading in view.alerts.values() for alert in known_or_none(reading) or ())
+    for name in sorted({alert.get("receiver", "") for alert in alerts if alert["alertname"] == "WebhookFailing"}):
+        command = "journalctl -u govcloud-alert-relay"
+        yield failed(name, f"alerts are not being delivered: see {command}", f"告警无法送达：请查看 {command}")
 
 
 def _check_log_shipping(view: MonitoringView) -> Iterator[HealthFinding]:
@@ -176,39 +177,45 @@ def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text
     return Text(f"recent logs are stored for {len(hosts)} hosts", f"存有 {len(hosts)} 台主机的近期日志")
 
 
-def _list_webhook_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
-    for name, hosts in _hosts_by_service(tools.fleet).items():
-        if hosts[0].monitoring.webhook:
-            yield SmokeTest("V33", name, "webhook", _WebhookTest(tools.web, hosts))
+def _list_receiver_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for service, hosts in _hosts_by_service(tools.fleet).items():
+        for name in hosts[0].monitoring.receivers:
+            yield SmokeTest("V33", service, name, _ReceiverTest(tools.web, hosts, name))
 
 
 @dataclass
-class _WebhookTest:
-    """A smoke test that alerts reach the webhook. The test runner calls it repeatedly.
+class _ReceiverTest:
+    """A smoke test that a receiver accepts alerts. The test runner calls it repeatedly.
 
-    The first call fires a test alert. A later call passes once Alertmanager has delivered another notification.
+    The first call fires a test alert for this receiver alone. A later call passes once a relay has delivered that one.
     """
 
     web: ProbeClient
     servers: Sequence[Host]
-    before: float | None = None
+    name: str
+    test: str = ""
 
     def __call__(self) -> Text:
-        delivered, first = sum(map(self._count_delivered, self.servers)), self.servers[0]
-        if self.before is None:
-            labels = {"alertname": "DeployTest", "severity": "none", "cloud": first.monitoring.cloud}
-            alert = {"labels": labels | {"test": secrets.token_hex(4)}, "annotations": TEST_ALERT_ANNOTATIONS}
+        first, failure = self.servers[0], ""
+        is_heartbeat = first.monitoring.receivers[self.name] == "heartbeat"
+        if not self.test and not is_heartbeat:
+            labels = {"alertname": TEST_ALERT, "severity": "none", "cloud": first.monitoring.cloud}
+            labels |= {"receiver": self.name, "test": secrets.token_hex(4)}
+            alert = {"labels": labels, "annotations": TEST_ALERT_ANNOTATIONS}
             self.web.post(f"https://{first.address}:{ALERTMANAGER}/api/v2/alerts", [alert]).require_ok()
-            self.before = delivered
-        url = first.monitoring.webhook
-        if delivered <= self.before:
-            raise SmokeTestFailed(f"{url} has not accepted a test alert", f"{url} 未接收测试告警")
-        return Text(f"{url} accepts alerts", f"{url} 可接收告警")
-
-    def _count_delivered(self, host: Host) -> float:
-        signs = {"alertmanager_notification_requests_total": 1, "alertmanager_notification_requests_failed_total": -1}
-        response = self.web.get(f"https://{host.address}:{ALERTMANAGER}/metrics").require_ok()
-        return sum(signs[name] * value for name, _, value in parse_samples(response.body.decode(), "|".join(signs)))
+            self.test = labels["test"]
+        for server in self.servers:
+            text = self.web.get(f"http://{server.address}:{NODE}/metrics").require_ok().body.decode()
+            samples = parse_samples(text, r"node_time_seconds|govcloud_receiver_\w+")
+            own = {name: (labels, at) for name, labels, at in samples if labels.get("receiver", self.name) == self.name}
+            if "govcloud_receiver_info" in own:
+                info = own["govcloud_receiver_info"][0]
+                age_s = own["node_time_seconds"][1] - own["govcloud_receiver_accepted_timestamp_seconds"][1]
+                if age_s < MAX_HEARTBEAT_AGE_S if is_heartbeat else info.get("test") == self.test:
+                    return Text("it accepts alerts", "可接收告警")
+                failure = info.get("failure") or failure
+        reason = failure and f": {make_printable(failure)}"
+        raise SmokeTestFailed(f"it has not accepted a test alert{reason}", f"未接收测试告警{reason}")
 
 
 RULES = (
@@ -216,7 +223,7 @@ RULES = (
         "S81", Text("Every Prometheus evaluates its rules.", "每个 Prometheus 都在评估规则。"), _check_rule_evaluation
     ),
     HealthRule("S82", Text("Every Alertmanager gets alerts.", "每个 Alertmanager 都能收到告警。"), _check_heartbeat),
-    HealthRule("S83", Text("The webhook accepts alerts.", "webhook 可接收告警。"), _check_webhook),
+    HealthRule("S83", Text("Every receiver accepts alerts.", "每个接收方都可接收告警。"), _check_receivers),
     HealthRule("S84", Text("Logs arrive from every host.", "每台主机的日志都已送达。"), _check_log_shipping),
 )
 SMOKE_TESTS = (
@@ -230,6 +237,6 @@ SMOKE_TESTS = (
         Text("Every monitoring server has every host's logs.", "每台监控服务器都存有各主机的日志。"),
         _list_log_tests,
     ),
-    HealthRule("V33", Text("An alert reaches the webhook.", "告警可送达 webhook。"), _list_webhook_tests),
+    HealthRule("V33", Text("An alert reaches each receiver.", "告警可送达每个接收方。"), _list_receiver_tests),
 )
 KIND = ServiceChecks((RuleGroup(list_monitoring_views, RULES),), SMOKE_TESTS, _list_probes)

@@ -1,4 +1,4 @@
-"""Ansible variables for monitoring servers: Prometheus scrape and probe targets, and the alert webhook."""
+"""Ansible variables for monitoring servers: Prometheus scrape and probe targets, and the receivers of alerts."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from topology.derived.data_flows import list_data_flows
 from topology.derived.hostnames import service_domain
 from topology.kind_names import MANAGED_APPLICATION
 from topology.kinds.dns import list_proxied_databases
-from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS
+from topology.kinds.monitoring import ALERTMANAGER, NODE, PROMETHEUS, WEBHOOK, list_receivers
 from topology.kinds.object_store import PORT as S3_PORT
 from topology.language.time_zones import drill_calendars, has_time_zone
-from topology.model import SiteRole
+from topology.model import Cloud, Service, SiteRole
 
 ROLES = ("monitoring",)
 DATA = DataDirectory("/var/lib/monitoring", ("prometheus", "prometheus-alertmanager", "govcloud-log-receiver"))
@@ -40,7 +40,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "monitoring_departments": {one.name: one.department for one in registry.hosts},
         "monitoring_volume_gb": registry.service(host).volume_gb,
         "monitoring_peers": [peer.peer for peer in registry.of_service(host.service)],
-        "monitoring_webhook": registry.service(host).webhook or "",
+        **_describe_receivers(registry.cloud, registry.service(host)),
         "monitoring_targets": [
             *(target for other in registry.hosts for target in _list_host_targets(registry, other, names)),
             *(
@@ -65,6 +65,21 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
             for name, calendar in drill_calendars(registry.cloud).items()
         ],
     }
+
+
+def _describe_receivers(cloud: Cloud, service: Service) -> dict[str, Any]:
+    receivers = {name: one.model_dump(mode="json") for name, one in list_receivers(service).items()}
+    if service.webhook:
+        receivers[WEBHOOK]["url"] = service.webhook
+    owners = {
+        department: [
+            *(name for name, one in cloud.declared_services.items() if one.department == department),
+            *(f"{department}-{key}" for key in cloud.departments[department].applications),
+        ]
+        for department in sorted({name for one in service.receivers.values() for name in one.departments})
+    }
+    # An empty pattern would match every alert that lacks the label.
+    return {"monitoring_receivers": receivers, "monitoring_owners": {key: own for key, own in owners.items() if own}}
 
 
 def _list_host_targets(registry: HostRegistry, host: PlannedHost, names: Mapping[str, DnsNames]) -> Targets:

@@ -39,7 +39,7 @@ CHECKS = tuple(
         ("protection", data.check_protection, "Every application is protected.", "每个应用均已保护。"),
         ("renewal", routine.check_renewal, "The timer renews the certificates.", "定时器按时续期证书。"),
         ("drills", routine.check_drills, "Drills run on schedule and pass.", "演练按时执行并通过。"),
-        ("alerts", routine.check_alerts, "Alerts are delivered to a webhook.", "告警能送达 webhook。"),
+        ("alerts", routine.check_alerts, "Alerts reach their receivers.", "告警能送达接收方。"),
     )
 )
 

@@ -17,6 +17,7 @@ from health.verdicts import Verdict
 from operations.readiness.data import convert_findings
 from operations.readiness.evidence import ReadinessProblem, RecoveryEvidence
 from stacks.rollout.locking import lock_cloud
+from topology.kinds.monitoring import is_alerting
 from topology.language.time_zones import drill_calendars
 
 RENEWAL_RECORD = "last-renewal"
@@ -72,8 +73,8 @@ def check_drills(evidence: RecoveryEvidence) -> Iterator[ReadinessProblem]:
 
 
 def check_alerts(evidence: RecoveryEvidence) -> Iterator[ReadinessProblem]:
-    if not any(service.webhook for service in evidence.workspace.cloud.services.values()):
-        first = Text("add a service of kind monitoring with a webhook", "请添加带 webhook 的 monitoring 服务")
+    if not any(map(is_alerting, evidence.workspace.cloud.services.values())):
+        first = Text("add a service of kind monitoring with a receiver", "请添加带接收方的 monitoring 服务")
         message = Text("no alert is sent to anybody", "告警不会发送给任何人")
         yield ReadinessProblem(Verdict.FAIL, "", message, evidence.suggest("deploy", first=first))
         return

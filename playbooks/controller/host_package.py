@@ -19,6 +19,7 @@ PACKAGE = "playbooks.host"
 ROOT = Path(__file__).resolve().parents[2]
 SYSTEM, PATRONI, SWIFT = "/usr/bin/python3", f"{PATRONI_VENV}/bin/python", OBJECT_STORE_PYTHON
 PROGRAMS = {
+    "alert_relay.py": (SYSTEM, "monitoring.alert_relay"),
     "archive_sender.py": (SYSTEM, "backup.archive_sender"),
     "backup_budget.py": (SYSTEM, "backup.backup_budget"),
     "backup_report.py": (SYSTEM, "backup.backup_report"),

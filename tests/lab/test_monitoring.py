@@ -1,4 +1,4 @@
-"""Metrics, alerts and logs in a cloud with three monitoring servers and a webhook."""
+"""Metrics, alerts and logs in a cloud with three monitoring servers and every kind of HTTP receiver."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from health.probes import etcd
 from health.probes.patroni import read_patroni
 from lab.down import tear_down_lab
 from tests.lab.serve.deployed_city import DEPLOY_SECONDS, SMALL_CITY, DeployedCity
+from tests.lab.serve.receiver import TOKEN, build_secret
 from tests.lab.single_site import LAB
 from tests.playbooks.test_alerts import ALERTS, FILE
 
@@ -23,6 +24,8 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(3600)]
 
 ALERT_SECONDS = 75.0
 RECEIVER, RECEIVED = "packages-away-1", "/var/log/alerts.jsonl"
+ORIGIN, MESSENGERS = f"http://{RECEIVER}:8060", ("dingtalk", "wecom", "feishu")
+KINDS = (*MESSENGERS, "heartbeat")
 ABSENT_METRICS = {
     "govcloud_time_source",  # chrony does not run in a container.
     # Features that this city does not use.
@@ -63,9 +66,13 @@ def city(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DeployedCity]:
     with made.edit() as data:
         del data["services"]["archive"], data["services"]["deeds"]
         data["services"]["quorum"]["placement"] = {"north": 1, "south": 1, "away": 1}
+        receivers = data["services"]["watch"]["receivers"] = {kind: {"kind": kind} for kind in KINDS}
+        receivers["feishu"]["departments"] = ["town-hall"]
     tear_down_lab(made.cloud.name, made.layout)
     try:
         made.govcloud.run("lab", "up", made.path, limit=DEPLOY_SECONDS)
+        for kind in KINDS:
+            store_secret(made, kind, build_secret(kind, ORIGIN))
         made.govcloud.run("bundle", made.path, limit=DEPLOY_SECONDS)
         made.govcloud.run("deploy", made.path, "--yes", "--until", "configure", limit=DEPLOY_SECONDS)
         start_receiver(made)
@@ -85,8 +92,17 @@ def start_receiver(city: DeployedCity) -> None:
     on(city, RECEIVER, "systemd-run", "--unit=receiver", *output, "python3", "-c", program)
 
 
+def store_secret(city: DeployedCity, name: str, secret: str) -> None:
+    (file := city.folder / "secret").write_text(secret)
+    city.govcloud.run("secrets", "receiver", city.path, name, "--from-file", file)
+
+
+def read_receivers(city: DeployedCity) -> list[dict[str, str]]:
+    return [json.loads(line) for line in on(city, RECEIVER, "cat", RECEIVED).splitlines()]
+
+
 def received(city: DeployedCity, name: str, status: str = "firing") -> list[dict[str, str]]:
-    alerts = map(json.loads, on(city, RECEIVER, "cat", RECEIVED).splitlines())
+    alerts = (row for row in read_receivers(city) if row["kind"] == "webhook")
     return [alert for alert in alerts if (alert["alertname"], alert["status"]) == (name, status)]
 
 
@@ -176,6 +192,37 @@ def test_logs_reach_a_server_after_its_outage(city: DeployedCity) -> None:
         on(city, "watch-away-1", "systemctl", "start", "govcloud-log-receiver")
     on(city, "permits-north-1", "logger", "a sender notices a broken connection with its next line")
     wait("caught up", lambda: stored("watch-away-1"))
+
+
+def test_messengers_get_a_site_loss_and_its_resolution(city: DeployedCity) -> None:
+    city.wait_until_healthy()
+    before = len(read_receivers(city))
+
+    def have_all(state: str) -> bool:
+        rows = read_receivers(city)[before:]
+        return {row["kind"] for row in rows if re.search(rf"\[{state}\].*south", row.get("text", ""))} == {*MESSENGERS}
+
+    city.govcloud.run("lab", "cut", city.path, "--site", "south")
+    try:
+        wait("the messengers know", lambda: have_all("(严重|警告)"), ALERT_SECONDS)
+    finally:
+        city.govcloud.run("lab", "heal", city.path)
+    wait("its resolution", lambda: have_all("已恢复"))
+
+    rows = read_receivers(city)
+    assert not any("quorum-south" in row["text"] for row in rows if row["kind"] == "feishu")
+    assert any(row["kind"] == "heartbeat" for row in rows[before:])
+
+
+def test_receiver_that_refuses_with_http_200_fails_deploy_and_status(city: DeployedCity) -> None:
+    store_secret(city, "wecom", f"{ORIGIN}/revoked?key={TOKEN}")
+    try:
+        ended = city.govcloud.run("deploy", city.path, "--yes", expect=1, limit=DEPLOY_SECONDS)
+        assert ("40035" in ended.text, TOKEN in ended.text) == (True, False)
+        wait("status names it", lambda: re.search("S83.*wecom|wecom.*S83", json.dumps(status(city))))
+    finally:
+        store_secret(city, "wecom", build_secret("wecom", ORIGIN))
+        city.govcloud.run("deploy", city.path, "--yes", limit=DEPLOY_SECONDS)
 
 
 @pytest.mark.last

@@ -226,7 +226,10 @@ AlertmanagerDown:
   up{job="alertmanager"}: [1, 0]
 WebhookFailing:
   alertmanager_notification_requests_total: 0+2
-  alertmanager_notification_requests_failed_total: [0+1, 0+2]
+  alertmanager_notification_requests_failed_total: 0+1
+  govcloud_receiver_attempted_timestamp_seconds{instance="a",receiver="duty"}: 5
+  govcloud_receiver_accepted_timestamp_seconds{instance="a",receiver="duty"}: 0
+  govcloud_receiver_accepted_timestamp_seconds{instance="b",receiver="duty"}: [9, 4]
 LogsMissing:
   up{job="node",instance="a"}: 1
   up{job="prometheus"}: 1

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from govcloud.text import Text
 from topology.changes.change import Harm, TopologyChange, pair_entries
 from topology.changes.rules import WEAKER_MONITORING, WEAKER_OVERSIGHT
+from topology.kinds.monitoring import is_alerting
 from topology.model import Service, Site, Supervisor
 
 ROLES_BY_POWER = ("reader", "member", "manager", "admin")
@@ -85,9 +86,9 @@ def _rank_role(name: str, standard: str) -> int:
 
 
 def _find_weaker_monitoring(name: str, old: Service, new: Service) -> Iterator[Harm]:
-    if old.webhook and not new.webhook:
+    if is_alerting(old) and not is_alerting(new):
         message = Text(f"the alerts of {name} are no longer sent to anyone", f"{name} 的告警将不再发送给任何人")
-        yield Harm(WEAKER_MONITORING, ("services", name, "webhook"), message)
+        yield Harm(WEAKER_MONITORING, ("services", name, "webhook" if old.webhook else "receivers"), message)
     elif old.webhook and new.webhook and old.webhook.startswith("https:") and new.webhook.startswith("http:"):
         message = Text(f"the alerts of {name} are sent unencrypted", f"{name} 的告警将以明文发送")
         yield Harm(WEAKER_MONITORING, ("services", name, "webhook"), message)

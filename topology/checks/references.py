@@ -80,6 +80,7 @@ REFERENCES = (
     _build_reference_rule("T231", "departments.*.existing.*", "sites", keys=True),
     _build_reference_rule("T232", "departments.*.applications.*.site", "sites"),
     _build_reference_rule("T233", "departments.*.applications.*.protect.to", "sites"),
+    _build_reference_rule("T234", "services.*.receivers.*.departments.*", "departments"),
     _build_reference_rule("T410", "departments.*.owner", "owners"),
     _build_reference_rule("T411", "owners.*.owner", "owners"),
     _build_reference_rule("T412", "demand.*.department", "departments"),

@@ -7,12 +7,14 @@ from itertools import takewhile
 
 from govcloud.text import Text
 from topology.derived.service_kind import HOSTS, MANAGEMENT, SERVICE, KindIngressRule, ServiceKindSpec
-from topology.diagnostics.rules import Problem
+from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
 from topology.kind_names import MANAGED_APPLICATION
-from topology.model import Cloud
+from topology.model import Cloud, Service
+from topology.model.receivers import Receiver
 from topology.review.context import ReviewContext, note_rule
 
 PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
+WEBHOOK = "webhook"
 MONITORED_PORTS = {
     "app": (443, 8080),
     "application": (443,),
@@ -33,14 +35,49 @@ def _list_scrape_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRule
             yield KindIngressRule("tcp", port, SERVICE + name, "monitoring")
 
 
+def list_receivers(service: Service) -> dict[str, Receiver]:
+    """Return a monitoring service's receivers, among which its `webhook` has that name."""
+    return {**({WEBHOOK: Receiver(kind="webhook")} if service.webhook else {}), **service.receivers}
+
+
+def is_alerting(service: Service) -> bool:
+    """Return whether every critical alert has a receiver."""
+    return any(one.kind != "heartbeat" and not one.departments for one in list_receivers(service).values())
+
+
+def _find_receiver_problems(cloud: Cloud) -> Iterator[Problem]:
+    taken = {WEBHOOK}
+    for service, declared in cloud.declared_services.items():
+        for name, one in declared.receivers.items():
+            path = ("services", service, "receivers", name)
+            if name in taken:
+                message = Text(
+                    "another receiver, or the key `webhook`, has this name", "该名称已被其他接收方或 `webhook` 占用"
+                )
+                yield Problem(path, message, Text("choose another name", "请改用其他名称"))
+            taken.add(name)
+            if (one.kind == "email") != bool(one.mail):
+                message = Text(
+                    "`mail` belongs to the kind email, and only to it", "email 类型必须设置 `mail`，其他类型不能设置"
+                )
+                yield Problem(path, message, Text("correct `kind` or `mail`", "请更正 `kind` 或 `mail`"))
+            elif one.mail and one.mail.login and one.mail.tls == "none":
+                message = Text("the password would be sent unencrypted", "密码将以明文发送")
+                yield Problem(
+                    (*path, "mail", "tls"),
+                    message,
+                    Text("use TLS, or `login: false`", "请使用 TLS，或设置 `login: false`"),
+                )
+
+
 def _find_webhook_problems(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.services.items():
-        if service.kind == "monitoring" and not service.webhook:
+        if service.kind == "monitoring" and not is_alerting(service):
             message = Text(
-                "this monitoring service has no webhook, so its alerts are not delivered",
-                "未设置 webhook，其告警不会发送给任何人",
+                "this monitoring service has no receiver for all departments, so alerts are not delivered",
+                "未设置面向所有部门的接收方，告警可能无人收到",
             )
-            yield Problem(("services", name), message, Text("add webhook: URL", "请添加 webhook: URL"))
+            yield Problem(("services", name), message, Text("add `receivers`", "请添加 `receivers`"))
         elif service.kind != "monitoring" and service.webhook:
             message = Text(f"a service of kind {service.kind} sends no alerts", f"{service.kind} 类型的服务不发送告警")
             fix = Text("move the webhook to a service of kind monitoring", "请移到 monitoring 类型的服务下")
@@ -55,11 +92,24 @@ KIND = ServiceKindSpec(
     ),
     ingress_at=_list_scrape_ingress,
     is_etcd_client=True,
+    keys=("receivers",),
+    checks=(
+        TopologyCheck(
+            ValidationRule(
+                "T460",
+                Text(
+                    "A receiver has a name of its own, and the settings of its kind.",
+                    "接收方的名称须唯一，设置须符合其类型。",
+                ),
+            ),
+            _find_receiver_problems,
+        ),
+    ),
     reviews=(
         note_rule(
             "T591",
-            "Alerts go to the webhook of a monitoring service.",
-            "告警发往监控服务的 webhook。",
+            "Alerts go to a receiver or the webhook of a monitoring service.",
+            "告警发往监控服务的接收方或 webhook。",
             _find_webhook_problems,
         ),
     ),

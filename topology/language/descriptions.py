@@ -13,6 +13,7 @@ from topology.language.billing_descriptions import (
 from topology.language.data_flow_descriptions import DATA_FLOW_KEY_DESCRIPTIONS, DATA_FLOW_OBJECT_DESCRIPTIONS
 from topology.language.flow_descriptions import FLOW_KEY_DESCRIPTIONS, FLOW_OBJECT_DESCRIPTIONS
 from topology.language.mysql_descriptions import MYSQL_KEY_DESCRIPTIONS, MYSQL_OBJECT_DESCRIPTIONS
+from topology.language.receiver_descriptions import RECEIVER_KEY_DESCRIPTIONS, RECEIVER_OBJECT_DESCRIPTIONS
 from topology.language.rehearsal_descriptions import (
     CONSENT_KEY_DESCRIPTION,
     REHEARSAL_KEY_DESCRIPTIONS,
@@ -68,6 +69,7 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
     **BILLING_OBJECT_DESCRIPTIONS,
     **REHEARSAL_OBJECT_DESCRIPTIONS,
     **WHOLE_SERVER_OBJECT_DESCRIPTIONS,
+    **RECEIVER_OBJECT_DESCRIPTIONS,
     "Accepted": Text("A validation warning that is suppressed until a date.", "在某日之前予以接受的警告。"),
     "AcceptedDrift": Text("Manual drift that is tolerated until a date.", "在某日之前允许保留的手工添加项。"),
     "Titles": Text("Display text in Chinese, English or both.", "用于显示的自由文本，可中英双语。"),
@@ -234,6 +236,9 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The URL to which a monitoring service posts alerts. No password or query: a topology is not secret.",
             "监控服务推送告警的 URL；拓扑文件不保密，因此不得包含密码或查询参数。",
         ),
+        "receivers": Text(
+            "Those to whom a monitoring service sends alerts, by name.", "监控服务的告警接收方，按名称列出。"
+        ),
         "connections": Text(
             "Client connections that a database server accepts; 10 more are reserved for administration.",
             "每台数据库服务器接受的客户端连接数；另有 10 个保留用于管理。",
@@ -368,6 +373,7 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     **BILLING_KEY_DESCRIPTIONS,
     **REHEARSAL_KEY_DESCRIPTIONS,
     **WHOLE_SERVER_KEY_DESCRIPTIONS,
+    **RECEIVER_KEY_DESCRIPTIONS,
     "AcceptedDrift": {
         "id": Text("The resource ID, as shown by `govcloud drift`.", "`govcloud drift` 所显示的 id。"),
         "reason": Text("Why the resource is tolerated.", "保留的理由。"),

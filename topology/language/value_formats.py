@@ -98,8 +98,8 @@ _HINTS_BY_TYPE: tuple[tuple[Any, Text], ...] = (
     (
         Webhook,
         Text(
-            "write a URL without a login or a query; a gateway that needs a token needs a relay in front of it",
-            "请写不含登录信息和查询参数的 URL；需要令牌的网关须经中转服务访问",
+            "write a URL without a login or a query; for one with a token, use `receivers`",
+            "请写不含登录信息和查询参数的 URL；带令牌的 URL 请用 `receivers`",
         ),
     ),
     (PortRange, Text("write a port or a range, such as 443 or 8000-8010", "请写端口或端口范围，如 443 或 8000-8010")),

@@ -114,11 +114,17 @@ def _translate_needs(application: Application, names: CurrentNames) -> Applicati
 
 
 def translate_services(services: Mapping[str, Service], names: CurrentNames) -> dict[str, Service]:
-    """Return the services with the rename table applied to each service's `department`."""
-    return {
-        name: service.model_copy(update={"department": names.translate_department(service.department)})
-        for name, service in services.items()
-    }
+    """Return the services with the rename table applied to each service's `department` and those of its receivers."""
+    translated = {}
+    for name, service in services.items():
+        changes: dict[str, object] = {"department": names.translate_department(service.department)}
+        if service.receivers:
+            changes["receivers"] = {
+                key: one.model_copy(update={"departments": tuple(map(names.translate_department, one.departments))})
+                for key, one in service.receivers.items()
+            }
+        translated[name] = service.model_copy(update=changes)
+    return translated
 
 
 def translate_acceptances(accepted: tuple[Accepted, ...], names: CurrentNames) -> tuple[Accepted, ...]:

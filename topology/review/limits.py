@@ -86,8 +86,9 @@ _SEPARATE_HOST_FIX = Text("use a different host for at least one site", "请至�
 def _find_unresolvable_names(context: ReviewContext) -> Iterator[Problem]:
     cloud = context.cloud
     for name, site in cloud.sites.items():
-        webhooks = (one.webhook for one in cloud.services.values() if one.webhook and one.placement.get(name))
-        hosts = (*site.time_servers, *(urlsplit(url).hostname or "" for url in webhooks))
+        local = [one for one in cloud.declared_services.values() if one.placement.get(name)]
+        hosts = [*site.time_servers, *(urlsplit(one.webhook).hostname or "" for one in local if one.webhook)]
+        hosts += (one.mail.server for service in local for one in service.receivers.values() if one.mail)
         outside = [host for host in hosts if "." in host.strip("0123456789.") and not host.endswith(".internal")]
         if outside and not site.dns_servers:
             message = Text(
@@ -160,8 +161,8 @@ LIMIT_REVIEWS = (
     ),
     warning_rule(
         "T579",
-        "Hosts can resolve the names of their time servers and webhook.",
-        "主机须能解析其时间服务器和 webhook 的域名。",
+        "Hosts can resolve the names of their time servers, webhook and mail servers.",
+        "主机须能解析其时间服务器、webhook 和邮件服务器的域名。",
         _find_unresolvable_names,
     ),
     warning_rule("T611", "Every image file exists and is readable.", "镜像文件须存在且可读。", _find_missing_images),

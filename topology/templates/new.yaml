@@ -130,8 +130,8 @@ services:
     ttl: 5s
     flavor: {vcpus: 1, ram_gb: 1, disk_gb: 10}
     openings: [{port: 53, source: any}, {port: 53, protocol: udp, source: any}]
-  # Each of these servers collects the metrics and logs of every host. Add `webhook: URL` to receive the alerts.
-  # 每台监控服务器都收集所有主机的指标与日志；添加 webhook: URL 以接收告警。
+  # Each of these servers collects the metrics and logs of every host. Add `receivers` to receive the alerts.
+  # 每台监控服务器都收集所有主机的指标与日志；添加 receivers 以接收告警。
   monitor:
     kind: monitoring
     department: data-bureau

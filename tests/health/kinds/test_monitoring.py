@@ -18,11 +18,14 @@ HEARTBEAT = {"alertname": "Heartbeat"}
 VARIABLES = {
     "monitoring_address": "192.0.2.1",
     "monitoring_cloud": "town",
-    "monitoring_webhook": "http://pager.example/",
+    "monitoring_receivers": {"duty": {"kind": "wecom"}},
     "monitoring_targets": [{"labels": {"instance": "a", "job": "node"}}],
 }
 LOGGED = 'node_time_seconds 2000\ngovcloud_log_timestamp_seconds{host="a"} '
-SENT = "alertmanager_notification_requests_total {}\nalertmanager_notification_requests_failed_total {}"
+SENT = (
+    'node_time_seconds 2000\ngovcloud_receiver_info{{receiver="{0}",test="{1}"}} 1\n'
+    'govcloud_receiver_accepted_timestamp_seconds{{receiver="{0}"}} {2}'
+)
 
 
 @pytest.mark.parametrize(
@@ -34,7 +37,7 @@ SENT = "alertmanager_notification_requests_total {}\nalertmanager_notification_r
         ((HEARTBEAT, {"alertname": "ProbesDown"}), True, ["S81 fail b"], 1),
         (SILENT, SHUT, ["S81 unknown b", "S82 fail b"], 0),
         ((HEARTBEAT,), False, ["S82 fail b"], 0),
-        ((HEARTBEAT, {"alertname": "WebhookFailing"}), True, ["S83 fail "], 1),
+        ((HEARTBEAT, {"alertname": "WebhookFailing", "receiver": "duty"}), True, ["S83 fail duty"], 1),
         ((HEARTBEAT, {"alertname": "LogsMissing", "instance": "db"}), True, ["S84 fail db"], 1),
     ],
 )
@@ -59,11 +62,16 @@ def render_up_result(job: str) -> str:
     [
         ("V31", [render_up_result("etcd")], render_up_result("node")),
         ("V32", [LOGGED + "1000"], LOGGED + "1900"),
-        ("V33", [SENT.format(5, 0), SENT.format(6, 1)], SENT.format(7, 1)),
+        (
+            "V33",
+            ["", SENT.format("duty", "old", 1999), SENT.format("other", "new", 1999)],
+            SENT.format("duty", "new", 1999),
+        ),
     ],
 )
-def test_smoke_test_passes_only_on_current_evidence(rule: str, bad: list[str], good: str) -> None:
+def test_smoke_test_passes_only_on_current_evidence(rule: str, bad: list[str], good: str, monkeypatch) -> None:
     """Other targets, old logs, and earlier or failed notifications do not make a smoke test pass."""
+    monkeypatch.setattr("secrets.token_hex", lambda _: "new")
     tools = Mock(fleet=Fleet((Host("a", "north", "watch", "monitoring", "192.0.2.1", True, VARIABLES),)))
     tools.web.post.return_value = HttpResponse(200, b"")
     (smoke_test,) = next(candidate for candidate in SMOKE_TESTS if candidate.id == rule).evaluate(tools)

@@ -1197,8 +1197,8 @@ groups:
         annotations:
           summary: "Always fires, to show that alerts reach Alertmanager"
           summary_zh: "始终触发，用于确认告警能到达 Alertmanager"
-          action: "No action is needed. This alert is not sent to the webhook."
-          action_zh: "无需处理。此告警不会发送到 webhook。"
+          action: "No action is needed. Only a receiver of the kind `heartbeat` gets this alert."
+          action_zh: "无需处理。此告警只发给 `heartbeat` 类型的接收方。"
           runbook_url: docs/reference/alerts.md#heartbeat
       - alert: PrometheusDown
         expr: up{job="prometheus"} == 0
@@ -1232,17 +1232,19 @@ groups:
           runbook_url: docs/reference/alerts.md#alertmanagerdown
       - alert: WebhookFailing
         expr: >-
-          sum by (service) (increase(alertmanager_notification_requests_failed_total[2m]))
+          max by (service, receiver) (govcloud_receiver_attempted_timestamp_seconds)
+          > max by (service, receiver) (govcloud_receiver_accepted_timestamp_seconds)
+          or on (service) sum by (service) (increase(alertmanager_notification_requests_failed_total[2m]))
           / sum by (service) (increase(alertmanager_notification_requests_total[2m])) > 0.99
         for: 30s
         labels: {rule: S83, severity: critical}
         annotations:
-          summary: "The webhook of {{ $labels.service }} accepts no alerts"
-          summary_zh: "{{ $labels.service }} 的 webhook 不接收告警"
+          summary: "Alerts of {{ $labels.service }} do not reach the receiver {{ $labels.receiver }}"
+          summary_zh: "{{ $labels.service }} 的告警无法送达接收方 {{ $labels.receiver }}"
           action: >-
-            Read `journalctl -u prometheus-alertmanager`, and repair the receiver or its route. Until then, watch `govcloud status` for
-            alerts. See docs/how-to/monitoring.md#webhook
-          action_zh: "查看 `journalctl -u prometheus-alertmanager`，修复接收端或其路由。在此之前，请通过 `govcloud status` 查看告警。参见 docs/how-to/monitoring.md#webhook"
+            Read `journalctl -u govcloud-alert-relay`, and repair the receiver or its route. Until then, watch `govcloud status` for
+            alerts. See docs/how-to/monitoring.md#receivers
+          action_zh: "查看 `journalctl -u govcloud-alert-relay`，修复接收端或其路由。在此之前，请通过 `govcloud status` 查看告警。参见 docs/how-to/monitoring.md#receivers"
           runbook_url: docs/reference/alerts.md#webhookfailing
       - alert: LogsMissing
         expr: >-

@@ -6,7 +6,10 @@ argument_specs:
       monitoring_address: {type: str, required: true, description: The address to listen on.}
       monitoring_cloud: {type: str, required: true, description: The name of the cloud.}
       monitoring_peers: {type: list, elements: dict, required: true, description: All servers of this service.}
-      monitoring_webhook: {type: str, required: true, description: Where alerts are posted; empty for nowhere.}
+      monitoring_receivers: {type: dict, required: true, description: The receivers of alerts by name.}
+      monitoring_owners: {type: dict, required: true, description: The services and applications of each department that has a receiver.}
+      monitoring_relay_port: {type: int, default: 9095, description: The loopback port of the program that delivers alerts.}
+      receiver_secrets: {type: dict, required: true, no_log: true, description: The URL or password of each receiver.}
       monitoring_targets: {type: list, elements: dict, required: true, description: Targets in the format of file discovery.}
       monitoring_names: {type: list, elements: dict, required: true, description: DNS names with their TTL and servers.}
       monitoring_links: {type: list, elements: dict, required: true, description: Declared round trips between sites.}

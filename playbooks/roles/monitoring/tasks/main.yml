@@ -16,6 +16,7 @@
   govcloud_host:
     serve:
       prometheus-blackbox-exporter: [/etc/prometheus/blackbox.yml, /etc/systemd/system/prometheus-blackbox-exporter.service.d]
+      govcloud-alert-relay: [/etc/govcloud/alert-relay.json, /etc/systemd/system/govcloud-alert-relay.service, /usr/local/lib/govcloud/alert_relay.py]
       prometheus-alertmanager: [/etc/prometheus/alertmanager, /etc/systemd/system/prometheus-alertmanager.service.d, /etc/govcloud/tls]
       prometheus: [/etc/prometheus/prometheus.yml, /etc/prometheus/rules, /etc/systemd/system/prometheus.service.d, /etc/govcloud/tls]
       govcloud-log-receiver: [/etc/govcloud/log-receiver.conf, /etc/systemd/system/govcloud-log-receiver.service, /etc/govcloud/tls]

@@ -20,6 +20,12 @@ monitoring_files:
   - path: /etc/prometheus/alertmanager/alertmanager.yml
     content: "{{ lookup('govcloud_template', 'alertmanager.yml.j2') }}"
     check: [amtool, check-config, "%s"]
+  - path: /etc/govcloud/alert-relay.json
+    group: prometheus
+    mode: "0640"
+    content: "{{ {'port': monitoring_relay_port, 'receivers': monitoring_receivers, 'secrets': receiver_secrets} | to_json }}"
+  - path: /etc/systemd/system/govcloud-alert-relay.service
+    content: "{{ lookup('ansible.builtin.file', 'alert-relay.service', rstrip=false) }}"
   - path: /etc/prometheus/blackbox.yml
     content: "{{ lookup('govcloud_template', 'blackbox.yml.j2') }}"
     check: [prometheus-blackbox-exporter, --config.check, "--config.file=%s"]
