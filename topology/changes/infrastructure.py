@@ -43,6 +43,9 @@ def _find_weaker_site(change: TopologyChange, name: str, old: Site, new: Site) -
     if old.time_servers and not new.time_servers:
         message = Text(f"the site {name} loses all its time servers", f"中心 {name} 将没有任何时间服务器")
         yield Harm(WEAKER_INFRASTRUCTURE, ("sites", name, "time_servers"), message)
+    if old.dns_servers and not new.dns_servers:
+        message = Text(f"the site {name} loses all its DNS servers", f"中心 {name} 将没有任何 DNS 服务器")
+        yield Harm(WEAKER_INFRASTRUCTURE, ("sites", name, "dns_servers"), message)
     # To leave a feed that another site also depends on is an improvement, provided that one remains.
     shared = {feed for other, site in change.before.sites.items() if other != name for feed in site.power}
     if len(set(new.power)) < max(len(set(old.power) - shared), bool(old.power)):

@@ -89,6 +89,9 @@ def _find_weaker_monitoring(name: str, old: Service, new: Service) -> Iterator[H
     if is_alerting(old) and not is_alerting(new):
         message = Text(f"the alerts of {name} are no longer sent to anyone", f"{name} 的告警将不再发送给任何人")
         yield Harm(WEAKER_MONITORING, ("services", name, "webhook" if old.webhook else "receivers"), message)
+    elif is_alerting(old, "warning") and not is_alerting(new, "warning"):
+        message = Text(f"the warnings of {name} are no longer sent to anyone", f"{name} 的警告将不再发送给任何人")
+        yield Harm(WEAKER_MONITORING, ("services", name, "receivers"), message)
     elif old.webhook and new.webhook and old.webhook.startswith("https:") and new.webhook.startswith("http:"):
         message = Text(f"the alerts of {name} are sent unencrypted", f"{name} 的告警将以明文发送")
         yield Harm(WEAKER_MONITORING, ("services", name, "webhook"), message)

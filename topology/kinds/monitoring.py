@@ -40,9 +40,10 @@ def list_receivers(service: Service) -> dict[str, Receiver]:
     return {**({WEBHOOK: Receiver(kind="webhook")} if service.webhook else {}), **service.receivers}
 
 
-def is_alerting(service: Service) -> bool:
-    """Return whether every critical alert has a receiver."""
-    return any(one.kind != "heartbeat" and not one.departments for one in list_receivers(service).values())
+def is_alerting(service: Service, severity: str = "critical") -> bool:
+    """Return whether every alert of this severity has a receiver."""
+    general = (one for one in list_receivers(service).values() if one.kind != "heartbeat" and not one.departments)
+    return any(one.severity in {severity, "warning"} for one in general)
 
 
 def _find_receiver_problems(cloud: Cloud) -> Iterator[Problem]:

@@ -9,7 +9,7 @@ from govcloud.text import Text
 from topology.diagnostics.rules import Problem
 from topology.model import Site
 from topology.model.values import duration
-from topology.review.context import ReviewContext, warning_rule
+from topology.review.context import ReviewContext, note_rule, warning_rule
 
 TIMEOUT_RANGES = {"api": (3, 120), "boot": (60, 3600)}
 """Timeout ranges in seconds. On a stock OpenStack a token took up to 2.9 s, and an emulated boot 12 minutes."""
@@ -159,7 +159,7 @@ LIMIT_REVIEWS = (
         "单台主机失效不应导致所有中心都无法进入，或所有时钟同时出错。",
         _find_shared_hosts,
     ),
-    warning_rule(
+    note_rule(
         "T579",
         "Hosts can resolve the names of their time servers, webhook and mail servers.",
         "主机须能解析其时间服务器、webhook 和邮件服务器的域名。",

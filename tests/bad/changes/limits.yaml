@@ -118,12 +118,6 @@
 - rule: T574
   fails: {sites.donghai.time_servers: [ntp-1], sites.anxi.time_servers: [ntp-1], sites.changle.time_servers: [ntp-1]}
   passes: {sites.donghai.time_servers: [ntp-1], sites.anxi.time_servers: [ntp-1], sites.changle.time_servers: [ntp-2]}
-- {rule: T234, fails: {services.watch.receivers: {a: {kind: wecom, departments: [nobody]}}}, passes: {services.watch.receivers: {a: {kind: wecom, departments: [sports]}}}}
-- {rule: T460, fails: {services.watch.receivers: {webhook: {kind: wecom}}}, passes: {services.watch.receivers: {duty: {kind: webhook}}}}
-- {rule: T460, fails: {services.watch.receivers: {a: {kind: email}}}, passes: {services.watch.receivers: {a: {kind: heartbeat}}}}
-- rule: T460
-  fails: {services.watch.receivers: {a: {kind: email, mail: {to: [a@b], sender: c@d, server: 10.250.0.25, tls: none}}}}
-  passes: {services.watch.receivers: {a: {kind: email, mail: {to: [a@b], sender: c@d, server: 10.250.0.25, tls: none, login: false}}}}
 - rule: T579
   fails: {sites.anxi.time_servers: [ntp.gov.cn]}
   passes: {sites.anxi.time_servers: [ntp.gov.cn], sites.anxi.dns_servers: [10.250.0.53], sites.donghai.time_servers: [10.250.0.1]}

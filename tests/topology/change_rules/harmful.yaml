@@ -116,6 +116,7 @@
 - {finding: T725 links.a.r, edit: {links.2.transit: false}}
 - {finding: T725 links.a.r, edit: {links.2.latency_ms: 40}}
 - {finding: T725 sites.a.power, edit: {sites.a.power: [pa]}}
+- {finding: T725 sites.a.dns_servers, edit: {sites.a.dns_servers: null}}
 - {finding: T725 sites.a.time_servers, edit: {sites.a.time_servers: null}}
 - {finding: T725 sites.r.city, edit: {sites.r.city: home}}
 - {finding: T725 sites.r.location, edit: {sites.r.location.latitude: 25.5}}
@@ -139,6 +140,9 @@
 - {finding: T727 sites.a.waived_checks, edit: {sites.a.waived_checks: {P07: It fails.}}}
 - {finding: T727 sites.a.roles.reader, edit: {sites.a.roles: {reader: member}}}
 - {finding: T728 services.alerts.webhook, edit: {services.alerts.webhook: null}}
+- {finding: T728 services.alerts.webhook, edit: {services.alerts.webhook: null, services.alerts.receivers: {a: {kind: wecom}}, services.alerts.receivers.a.kind: heartbeat}}
+- {finding: T728 services.alerts.webhook, edit: {services.alerts.webhook: null, services.alerts.receivers: {a: {kind: wecom}}, services.alerts.receivers.a.departments: [platform]}}
+- {finding: T728 services.alerts.receivers, edit: {services.alerts.webhook: null, services.alerts.receivers: {a: {kind: wecom}}, services.alerts.receivers.a.severity: critical}}
 - {finding: T728 services.alerts.webhook, edit: {services.alerts.webhook: "http://pager.example/alerts"}}
 - {finding: T728 services.db.parameters.log_connections, edit: {services.db.parameters: null}}
 - {finding: T729 drills.weekly, edit: {drills.weekly: null}}

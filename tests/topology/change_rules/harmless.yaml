@@ -36,6 +36,7 @@ new-site:
 slow-spare-link: {links.+: {between: [a, r], kind: vpn, latency_ms: 30, bandwidth_mbps: 100, carrier: unicom}}
 renamed-parts: {links.0.duct: north, links.0.carrier: unicom, sites.b.power: [grid-b], sites.a.city: town, sites.b.city: town}
 larger-pool: {sites.a.external.edge.pool: [198.51.100.10, 198.51.100.250]}
+robot-for-webhook: {services.alerts.webhook: null, services.alerts.receivers: {duty: {kind: dingtalk}}}
 volume-zone: {sites.a.volume_zone: ssd}
 image-upgrade: {services.quorum.image: debian-13}
 ports: {templates.web.openings.1: null, templates.inner.openings.+: {port: 9090}}

@@ -12,6 +12,7 @@ sites:
     access: {jump: [ops@gate-a]}
     power_off: {command: [/usr/bin/pdu, "off"], query: [/usr/bin/pdu, is-off]}
     time_servers: [ntp-a]
+    dns_servers: [10.250.0.53]
   b:
     role: active
     city: home

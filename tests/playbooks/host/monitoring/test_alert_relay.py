@@ -198,7 +198,9 @@ class MailSession(socketserver.StreamRequestHandler):
 
 @pytest.mark.parametrize("tls", ["implicit", "starttls"])
 @pytest.mark.parametrize("fault", ["", "password", "mailbox", "certificate"])
-def test_mail(pager: Pager, tmp_path: Path, monkeypatch, tls: str, fault: str) -> None:
+def test_mail_counts_only_if_it_reaches_everyone_over_verified_tls(
+    pager: Pager, tmp_path: Path, monkeypatch, tls: str, fault: str
+) -> None:
     ca = create_ca("town", now := datetime.now(UTC))
     pair = issue_certificate(ca, "mail", ("127.0.0.2" if fault == "certificate" else "127.0.0.1",), now)
     (tmp_path / "ca").write_text(ca.certificate)
