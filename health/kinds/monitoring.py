@@ -179,8 +179,9 @@ def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text
 
 def _list_receiver_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     for service, hosts in _hosts_by_service(tools.fleet).items():
-        for name in hosts[0].monitoring.receivers:
-            yield SmokeTest("V33", service, name, _ReceiverTest(tools.web, hosts, name))
+        for name, kind in hosts[0].monitoring.receivers.items():
+            factor = 2.0 if kind == "heartbeat" else 1.0  # the next one can be a minute away
+            yield SmokeTest("V33", service, name, _ReceiverTest(tools.web, hosts, name), factor)
 
 
 @dataclass

@@ -1,6 +1,6 @@
 """Builds the report of a failover, failback or fence of whole servers from its journal events. No I/O.
 
-Nobody saw a lost server's last write. It lies between the newest point that was made while the server ran, and the
+The time of a lost server's last write is unknown. It lies between the newest point that was made while the server ran, and the
 time by which the server was known to be off. An API that stops answering proves nothing: the guests may still run.
 """
 

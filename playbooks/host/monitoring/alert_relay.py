@@ -29,7 +29,7 @@ from playbooks.host.files import replace_file
 from playbooks.host.metrics import format_sample
 from playbooks.host.monitoring.alert_messages import TEST_ALERT, format_message
 
-TIMEOUT_S = 8.0
+TIMEOUT_S = 20.0
 MESSAGE_BYTES, MAIL_BYTES, REPLY_BYTES = 2048, 200_000, 65536
 """WeCom has the lowest limit of the messengers."""
 ERROR_KEYS = {"dingtalk": "errcode", "wecom": "errcode", "feishu": "code"}
