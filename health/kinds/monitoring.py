@@ -165,7 +165,8 @@ def _verify_scrapes(web: ProbeClient, server: Host) -> Text:
 def _list_log_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
     hosts = {server.name for server in tools.fleet.hosts}
     for server in tools.fleet.running(Component.MONITORING):
-        yield SmokeTest("V32", server.service, server.name, partial(_verify_recent_logs, tools.web, server, hosts))
+        # A shipper retries a server that was down only once a minute, and the server counts its logs every 15 s.
+        yield SmokeTest("V32", server.service, server.name, partial(_verify_recent_logs, tools.web, server, hosts), 1.5)
 
 
 def _verify_recent_logs(web: ProbeClient, server: Host, hosts: set[str]) -> Text:
