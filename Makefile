@@ -58,8 +58,10 @@ lint:
 	$(BIN)/ruff check -q
 	$(BIN)/ruff format -q --check
 
+# Hosts run Debian 12's Python, which has a smaller standard library.
 types:
 	$(BIN)/mypy
+	$(BIN)/mypy --python-version 3.11 --cache-dir .mypy_cache/hosts -p playbooks.host
 
 unit:
 	$(BIN)/pytest -q -n auto --dist loadfile -m "not (lab or slow or stock or pulumi_cli)" </dev/null

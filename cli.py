@@ -1,7 +1,5 @@
 """The govcloud command line. Each command imports its implementation lazily, which keeps startup fast."""
 
-from __future__ import annotations
-
 import atexit
 import gc
 from pathlib import Path

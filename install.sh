@@ -5,18 +5,28 @@ cd "$(dirname "$0")"
 
 MEMORY_MIB=3700  # a machine with a nominal 4 GiB reports slightly less
 DISK_MIB=8192
-PACKAGES="ca-certificates git openssh-client"
+# The lab's OpenStack and the tests of host programs run on Debian's own Python.
+PACKAGES="ca-certificates git openssh-client python3 python3-venv"
 # Packages excluded from bytecode precompilation: govcloud imports little or nothing from them, and they are half of
 # the code to compile. Modules that the tests need from them are compiled on first import.
 LEFT_OUT='/(tests?|setuptools|debugpy|openstackclient|manilaclient|keystoneclient|mypyc?|ansible_test|hypothesis|_pytest|ansiblelint|black|pygments|prompt_toolkit|cmd2|wcwidth|pyparsing|ruamel|filelock|anyio|psycopg|tomlkit|xdist)/'
-PYTHON_FITS='import ensurepip, ssl, sys, venv; sys.exit(sys.version_info < (3, 11))'
+VERSION=$(cat .python-version)
+PYTHON_FITS="import ensurepip, ssl, sys, venv; sys.exit(not sys.version.startswith('$VERSION.'))"
+INSTALL_PYTHON='import asyncio, rattler, sys
+async def install(version, folder):
+    wanted = [f"python {version}.*", "python-gil"]
+    packages = await rattler.solve(["conda-forge"], wanted, virtual_packages=rattler.VirtualPackage.detect())
+    await rattler.install(packages, folder, show_progress=False)
+asyncio.run(install(*sys.argv[1:]))'
 # Run pip directly from Python's bundled wheel. It is needed only to install uv, which is faster than installing pip.
 PACKED_PIP='import ensurepip, pathlib
-places = pathlib.Path("/usr/share/python-wheels"), pathlib.Path(ensurepip.__file__).parent / "_bundled"
+places = pathlib.Path(ensurepip.__file__).parent / "_bundled", pathlib.Path("/usr/share/python-wheels")
 print(next(wheel for place in places for wheel in place.glob("pip-*.whl")) / "pip")'
 STAMP=.venv/installed
+CACHE=${GOVCLOUD_CACHE:-/var/cache/govcloud}
+OWN_PYTHON=$CACHE/cpython-$VERSION
 # Cache of uv and compiled bytecode, shared between clones and keyed by a hash of install.sh and uv.lock.
-KEPT=${GOVCLOUD_CACHE:-/var/cache/govcloud}/python-$(cat install.sh uv.lock | sha256sum | cut -c 1-12)
+KEPT=$CACHE/python-$(cat install.sh uv.lock | sha256sum | cut -c 1-12)
 
 say() { printf '%s\n  %s\n' "$1" "$2" >&2; }
 
@@ -63,23 +73,9 @@ check_machine() {
     return "$lacks"
 }
 
-# Prefer Debian's Python: it is built with profile-guided optimisation and is 25% faster than version managers' builds.
-find_python() {
-    for name in /usr/bin/python3 python3 python3.13 python3.12 python3.11; do
-        if command -v "$name" >/dev/null && "$name" -c "$PYTHON_FITS" 2>/dev/null; then
-            echo "$name"
-            return
-        fi
-    done
-    return 1
-}
-
-# Debian packages venv separately from python3, so install both if no suitable Python is found.
 add_packages() {
-    wanted=$PACKAGES
-    find_python >/dev/null || wanted="$wanted python3 python3-venv"
     missing=
-    for package in $wanted; do
+    for package in $PACKAGES; do
         dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q ' installed$' || missing="$missing $package"
     done
     [ -z "$missing" ] && return
@@ -96,8 +92,34 @@ apt_get() {
     DEBIAN_FRONTEND=noninteractive timeout 900 apt-get -y -q -o Acquire::Retries=3 -o DPkg::Lock::Timeout=300 "$@"
 }
 
+# Print the real path, because tests run this Python as other users, who cannot follow a link in root's home.
+find_python() {
+    for name in "python$VERSION" python3 "$OWN_PYTHON/bin/python3"; do
+        "$name" -c "$PYTHON_FITS" 2>/dev/null && realpath "$("$name" -c 'import sys; print(sys._base_executable)')" && return
+    done
+    return 1
+}
+
+# Debian has no package of this version.
+add_python() {
+    echo "getting Python $VERSION from conda-forge" >&2
+    rm -rf .venv "$OWN_PYTHON"
+    /usr/bin/python3 -m venv --without-pip .venv
+    add_locked py-rattler
+    if ! timeout 900 .venv/bin/python -c "$INSTALL_PYTHON" "$VERSION" "$OWN_PYTHON" >"$LOG" 2>&1; then
+        tail -n 5 "$LOG" >&2
+        rm -rf "$OWN_PYTHON"
+        stop "could not get Python $VERSION from conda-forge: install it, and put python$VERSION on PATH" \
+            "无法从 conda-forge 取得 Python ${VERSION}：请自行安装，并把 python$VERSION 加入 PATH"
+    fi
+    # Trust the authorities that this machine trusts, such as that of a mirror or an OpenStack site.
+    ln -sf /etc/ssl/certs/ca-certificates.crt "$OWN_PYTHON/ssl/cert.pem"
+}
+
 make_environment() {
-    .venv/bin/python -c "$PYTHON_FITS" 2>/dev/null || "$(find_python)" -m venv --clear --without-pip .venv
+    .venv/bin/python -c "$PYTHON_FITS" 2>/dev/null && return
+    find_python >/dev/null || add_python
+    "$(find_python)" -m venv --clear --without-pip .venv
 }
 
 unreachable() {
@@ -106,20 +128,20 @@ unreachable() {
         "无法取得 Python 软件包：请用 pip config list 检查软件源，或把 PIP_INDEX_URL 设为本机可访问的软件源"
 }
 
-# Install uv, accepting only files whose hashes are listed in uv.lock.
-add_uv() {
-    awk '$1 == "name" {is_uv = $3 == "\"uv\""}
-        is_uv && $1 == "version" {gsub(/"/, "", $3); printf "uv==%s", $3}
-        is_uv && match($0, /sha256:[0-9a-f]+/) {printf " --hash=%s", substr($0, RSTART, RLENGTH)}' uv.lock >.venv/uv.txt
+# Install one package with pip, accepting only files whose hashes are listed in uv.lock.
+add_locked() {
+    awk -v name="$1" '$1 == "name" {is_wanted = $3 == "\"" name "\""}
+        is_wanted && $1 == "version" {gsub(/"/, "", $3); printf "%s==%s", name, $3}
+        is_wanted && match($0, /sha256:[0-9a-f]+/) {printf " --hash=%s", substr($0, RSTART, RLENGTH)}' uv.lock >.venv/first.txt
     pip=$(.venv/bin/python -c "$PACKED_PIP")
-    timeout 900 .venv/bin/python "$pip" install -q --disable-pip-version-check --require-hashes -r .venv/uv.txt \
+    timeout 900 .venv/bin/python "$pip" install -q --disable-pip-version-check --require-hashes -r .venv/first.txt \
         >"$LOG" 2>&1 || unreachable
 }
 
 # uv.lock contains pypi.org URLs. Export it as names and hashes, so that it works with any configured package index.
 add_python_packages() {
     uv=$KEPT/uv
-    "$uv" --version >/dev/null 2>&1 || { add_uv && uv=.venv/bin/uv; }
+    "$uv" --version >/dev/null 2>&1 || { add_locked uv && uv=.venv/bin/uv; }
     eval "$(.venv/bin/python lab/indexes.py)"
     export UV_HTTP_TIMEOUT="${UV_HTTP_TIMEOUT:-180}"
     "$uv" export -q --frozen --no-emit-project -o .venv/requirements.txt

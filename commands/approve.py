@@ -1,7 +1,5 @@
 """`govcloud approve`: show a plan and its possible loss to the second person, and sign it."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING

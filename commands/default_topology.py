@@ -1,7 +1,5 @@
 """Lets a command omit its topology, which then comes from GOVCLOUD_TOPOLOGY or the current folder."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Finds a cloud's lab (its sites simulated on this machine)."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

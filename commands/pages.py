@@ -1,7 +1,5 @@
 """The templates of the commands' HTML pages, which share the styles and macros of the drill report."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Builds Typer's options and arguments with help in the user's language."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Describes a plan in a narrow terminal: what it does, what it may lose, and the commands that get it approved."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import cycle

@@ -1,7 +1,5 @@
 """Command registration that gives every command the same global options, error output and exit codes."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import sys
@@ -201,7 +199,7 @@ def _read_time_zone(topology: Path) -> tzinfo | None:
 
     try:
         return get_cloud_zone(load_cloud(topology))
-    except (GovcloudError, OSError):  # the line is still printed, and names its zone
+    except GovcloudError, OSError:  # the line is still printed, and names its zone
         return UTC
 
 

@@ -1,7 +1,5 @@
 """`govcloud restore`: list backups, restore and compare, rebuild a cluster, or test restores."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The commands under `govcloud secrets`."""
 
-from __future__ import annotations
-
 import os
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Renders the reports of plan, deploy, drift and the state commands as tables."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from itertools import islice

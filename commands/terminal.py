@@ -1,7 +1,5 @@
 """Terminal interaction during a deployment: show the plan, ask for confirmation and display progress."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager

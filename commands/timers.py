@@ -1,7 +1,5 @@
 """`govcloud timers`: writes the systemd units of a cloud's routine maintenance, scheduled drills and server copies."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import shlex

@@ -1,7 +1,5 @@
 """Finds the topologies in a folder without parsing them, so that one with errors is found too."""
 
-from __future__ import annotations
-
 import re
 from json import detect_encoding
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The clock interface that drills and failovers use. Tests substitute a fake clock so that they need not wait."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 

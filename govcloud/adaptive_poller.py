@@ -1,7 +1,5 @@
 """Runs many probes in parallel and waits only for the targets that responded last time."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Mapping
 from functools import partial

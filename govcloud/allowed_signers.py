@@ -4,8 +4,6 @@ This module only locates a line's names and key. To learn what the line allows, 
 the approver's, and has ssh-keygen verify a signature of that key. So no option or date is interpreted here.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Formats lengths of time."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The local state directory of each cloud, and the passphrase that encrypts its secrets."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import stat

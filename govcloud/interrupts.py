@@ -1,7 +1,5 @@
 """Turns termination signals into KeyboardInterrupt, and defers them during work that must not be interrupted."""
 
-from __future__ import annotations
-
 import math
 import signal
 import threading

@@ -1,7 +1,5 @@
 """File locks, which the kernel releases when their process dies. A cloud's lock also records who holds it."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os
@@ -110,7 +108,7 @@ def read_lock_holder(path: Path) -> FileLockHolder | None:
     """Return the holder recorded in the lock file, or None if the file is empty or incomplete."""
     try:
         return FileLockHolder(**json.loads(path.read_text(encoding="utf-8")))
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return None
 
 

@@ -1,20 +1,14 @@
 """Concurrent calls with a shared timeout."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from queue import Empty, SimpleQueue
 from threading import Thread
-from typing import Generic, TypeVar
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
-
-Key = TypeVar("Key", bound=Hashable)
-Value = TypeVar("Value")
 
 
 class NoAnswer(OutsideFailed):
@@ -43,7 +37,7 @@ class Unknown:
     is_refused: bool = False
 
 
-class BackgroundCalls(Generic[Key, Value]):
+class BackgroundCalls[Key: Hashable, Value]:
     """Calls that run concurrently from the moment this object is created.
 
     The threads are daemons, so a call that hangs on an unreachable site does not keep the command from exiting.
@@ -80,7 +74,9 @@ class BackgroundCalls(Generic[Key, Value]):
             self._results.put((key, error))
 
 
-def call_parallel(calls: Mapping[Key, Callable[[], Value]], timeout_s: float) -> dict[Key, Value | Unknown]:
+def call_parallel[Key: Hashable, Value](
+    calls: Mapping[Key, Callable[[], Value]], timeout_s: float
+) -> dict[Key, Value | Unknown]:
     """Run the calls concurrently and return each result, or Unknown for a call that fails or exceeds the timeout."""
     # Each value is wrapped in a tuple, so that an error which a call returns is not mistaken for one that it raised.
     results = BackgroundCalls({key: partial(_call_into_tuple, call) for key, call in calls.items()}).collect(timeout_s)
@@ -91,11 +87,11 @@ def call_parallel(calls: Mapping[Key, Callable[[], Value]], timeout_s: float) ->
     return {key: outcome[0] if isinstance(outcome, tuple) else outcome for key, outcome in outcomes.items()}
 
 
-def _call_into_tuple(call: Callable[[], Value]) -> tuple[Value]:
+def _call_into_tuple[Value](call: Callable[[], Value]) -> tuple[Value]:
     return (call(),)
 
 
-def convert_failure(result: Value | Exception) -> Value | Unknown:
+def convert_failure[Value](result: Value | Exception) -> Value | Unknown:
     """Return a call's result unchanged, or Unknown with the reason if it is an exception."""
     return _describe_failure(result) if isinstance(result, Exception) else result
 

@@ -1,7 +1,5 @@
 """Runs `ssh-keygen`, which makes and verifies every signature."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

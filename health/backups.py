@@ -1,7 +1,5 @@
 """Health rules and a smoke test for database backups, based on the metrics of the backup repository hosts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from functools import partial

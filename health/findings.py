@@ -1,15 +1,11 @@
 """Defines StatusView, one row of `govcloud status`, and HealthFinding, a problem that a health rule reports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import Any, Literal, NamedTuple, Protocol, TypeVar, runtime_checkable
+from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text
 from health.verdicts import Verdict
-
-Response = TypeVar("Response")
 
 
 class StatusView(Protocol):
@@ -99,6 +95,6 @@ def describe_unprobed_replica(host: str, result: Unknown) -> Replica:
     return Replica(host, "down" if result.is_refused else "unknown")
 
 
-def known_or_none(result: Response | Unknown) -> Response | None:
+def known_or_none[Response](result: Response | Unknown) -> Response | None:
     """Return the probe result, or None if it is Unknown."""
     return None if isinstance(result, Unknown) else result

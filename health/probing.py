@@ -1,7 +1,5 @@
 """Runs the probes of all hosts in parallel and collects each response, or the reason why there is none."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import partial
@@ -10,7 +8,7 @@ from typing import Any
 from govcloud.parallel import call_parallel
 from health.probes.exporter import read_host
 from health.probes.http_client import ProbeClient
-from health.readings import Readings, Response
+from health.readings import Readings
 from health.service_checks import ProbeCall, load_service_checks
 from inventories.fleet import Fleet
 from stacks.budget import SLOW_SECONDS
@@ -50,7 +48,7 @@ def probe_fleet(
     return Readings(results, slow)
 
 
-def _run_timed(
+def _run_timed[Response](
     durations: dict[str, float], reader: Callable[..., Response], key: Any, args: tuple[Any, ...]
 ) -> Response:
     """Run one probe and record the longest response time of its host in `durations`."""

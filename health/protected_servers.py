@@ -1,14 +1,12 @@
 """Judges each server that is copied whole by its recovery points. Every report and alert uses this one judgement."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property, partial
 from types import MappingProxyType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.parallel import BackgroundCalls, describe_unexpected
@@ -22,7 +20,6 @@ from stacks.recovery_points.storage import list_site_storage
 from topology.derived.protection import Protection, ProtectionState, list_protection
 from topology.model import Cloud
 
-Answer = TypeVar("Answer")
 MAX_CLOCK_SKEW_S = 60
 """How far the clock of the controller that made a point or ran a test may be ahead of this machine's."""
 
@@ -220,7 +217,7 @@ def find_real_rpo(servers: Iterable[ServerProtection]) -> float | None:
     return max([0.0, *known]) if known and len(known) == len(ages) else None
 
 
-def read_sites(
+def read_sites[Answer](
     cloud: Cloud, sites: Iterable[str], read: Callable[[SiteApi], Answer]
 ) -> dict[str, Answer | GovcloudError]:
     """Read the sites concurrently, and return each one's answer or error. Every request has its own timeout."""

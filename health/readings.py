@@ -1,14 +1,10 @@
 """The responses of one round of probes, from which the health rules and the failover observer work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any
 
 from govcloud.parallel import Unknown
-
-Response = TypeVar("Response")
 
 
 @dataclass(frozen=True)
@@ -21,6 +17,6 @@ class Readings:
     responses: Mapping[Callable[..., Any], Mapping[Any, Any]] = field(default_factory=dict)
     slow: Mapping[str, float] = field(default_factory=dict)
 
-    def of(self, reader: Callable[..., Response]) -> Mapping[Any, Response | Unknown]:
+    def of[Response](self, reader: Callable[..., Response]) -> Mapping[Any, Response | Unknown]:
         """Return the results of one probe function, by the key of each call (usually the host name)."""
         return self.responses.get(reader, {})

@@ -1,7 +1,5 @@
 """The interface by which each service kind declares its probes, health rules and smoke tests."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module

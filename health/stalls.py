@@ -1,7 +1,5 @@
 """Findings on stalled writes and silent watches, shared by the rules of databases, etcd and object stores."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.parallel import Unknown

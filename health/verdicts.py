@@ -1,7 +1,5 @@
 """Check results and their verdicts, shared by `status`, the smoke tests and `preflight`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Exports a directory for reaching the hosts without govcloud: addresses, keys, ssh config and inventory."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -110,5 +108,5 @@ def _host_table_lines(inventory: LoadedInventory, hosts: list[PlannedHost]) -> I
     rows = [("# site", "kind", "service", "host", "address")]
     rows += [(h.site, inventory.registry.service(h).kind, h.service, h.name, h.address) for h in hosts]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    yield from ("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+    yield from ("  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows)
     yield ""

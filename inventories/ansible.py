@@ -1,7 +1,5 @@
 """Renders an inventory in Ansible's JSON formats, with all strings marked unsafe so that none is templated."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass

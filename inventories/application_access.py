@@ -3,8 +3,6 @@
 The functions that change a secret take the cloud's lock and push the shared state. The caller must not hold the lock.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Collection, Iterator, Mapping

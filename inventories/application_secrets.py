@@ -1,7 +1,5 @@
 """The secrets of the departments' applications: which exist, how they are generated, and which hosts receive them."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Typed, read-only descriptions of the deployed applications and of the databases that probes may use."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Self

@@ -1,7 +1,5 @@
 """Diagnoses from a server's console log why its boot did not finish, and suggests a fix."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

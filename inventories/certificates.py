@@ -1,7 +1,5 @@
 """The private CA of a cloud, and the host certificates that it issues."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -165,7 +163,7 @@ def is_signed_by(certificate: str, ca: str) -> bool:
     parsed = x509.load_pem_x509_certificate(certificate.encode())
     try:
         parsed.verify_directly_issued_by(x509.load_pem_x509_certificate(ca.encode()))
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return False
     return True
 

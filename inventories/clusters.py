@@ -1,7 +1,5 @@
 """Maps database hosts to Patroni clusters (one across the active sites, one per DR site) and their etcd members."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inventories.dependencies import require_dependency

@@ -3,15 +3,12 @@
 `inventories.settings` writes the variables and this module reads them, so no other package needs their names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
-from typing import Any, Generic, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 Variables = Mapping[str, Any]
 
 
@@ -127,7 +124,7 @@ class ComponentView:
     _variables: Variables
 
 
-class _Variable(Generic[T]):
+class _Variable[T]:
     """A descriptor that exposes one inventory variable as a typed attribute; with `optional`, it may be undefined."""
 
     def __init__(self, name: str, convert: Callable[[Any], T], *, optional: bool = False) -> None:

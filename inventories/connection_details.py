@@ -1,7 +1,5 @@
 """Builds the connection details (endpoints and credentials) for an application's databases, buckets and secrets."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping

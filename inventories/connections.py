@@ -1,7 +1,5 @@
 """Routes connections to hosts: directly to the fixed IP, to a floating IP, or through an SSH port forward."""
 
-from __future__ import annotations
-
 import shlex
 import socket
 import time

@@ -1,7 +1,5 @@
 """Collects SSH host keys from the Nova console logs, where servers print them on first boot."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

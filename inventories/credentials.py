@@ -1,7 +1,5 @@
 """Generates the certificates and passwords of a cloud's hosts, keeping existing ones that are still valid."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime

@@ -3,8 +3,6 @@
 The dependency is the service named under `uses` or, if none is named, the only service of the required kind.
 """
 
-from __future__ import annotations
-
 from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.derived.dependencies import find_candidates

@@ -1,7 +1,5 @@
 """Derives the Ansible inventory from the topology: each host's variables and groups."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The addresses at which applications reach their databases, and at which clients reach the applications."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.applications import ProxiedDatabase

@@ -1,7 +1,5 @@
 """The nftables rules with which a host fences a failed site. They are installed on every host in advance."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from ipaddress import IPv4Network, collapse_addresses
 

@@ -1,7 +1,5 @@
 """Typed access to the hosts of the Ansible inventory, with filters by service kind and installed software."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Parses SSH host keys from console logs and stores them in a known_hosts file, with each server's id."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

@@ -1,7 +1,5 @@
 """Lists the hosts of a cloud: every server of every service, with its planned fixed IP address."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial

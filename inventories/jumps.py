@@ -1,7 +1,5 @@
 """Connects to SSH jump hosts with the operator's own config and known_hosts, keeping one master connection each."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Loads a cloud's inventory from its topology and stack outputs, including the SSH settings of each host."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The credentials with which an operator's command authenticates to the services of a cloud."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

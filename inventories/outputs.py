@@ -1,7 +1,5 @@
 """Reads what has been deployed from the stack outputs: server ids, SSH private keys, floating IPs and volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Checks the certificate and private key that a department supplies for its own domain."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from itertools import pairwise
 
@@ -60,7 +58,7 @@ def _parse_chain(domain: str, chain: str) -> list[x509.Certificate]:
 def _parse_key(domain: str, key: str) -> rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey:
     try:
         parsed = load_pem_private_key(key.encode(), None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         parsed = None
     if isinstance(parsed, rsa.RSAPrivateKey) and parsed.key_size >= MIN_RSA_BITS:
         return parsed
@@ -83,7 +81,7 @@ def _require_name(domain: str, certificate: x509.Certificate) -> None:
     try:
         extension = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName)
         names = [name.lower() for name in extension.value.get_values_for_type(x509.DNSName)]
-    except (x509.ExtensionNotFound, ValueError):
+    except x509.ExtensionNotFound, ValueError:
         names = []
     if not {domain, f"*.{domain.partition('.')[2]}"} & set(names):
         listed = ", ".join(ascii(name) for name in names[:5]) or "-"

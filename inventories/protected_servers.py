@@ -1,7 +1,5 @@
 """Lists the servers that are copied whole: existing ones from the topology, and declared ones from their stacks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 from contextlib import suppress

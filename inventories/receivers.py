@@ -1,7 +1,5 @@
 """The secrets of alert receivers: a URL and perhaps a signing key, or a mail password."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from urllib.parse import urlsplit
 

@@ -4,8 +4,6 @@ The stages are announce, switch and retire. Two hosts can authenticate to each o
 stage apart, so a stage may begin only when every host has finished the previous stage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime

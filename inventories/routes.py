@@ -1,7 +1,5 @@
 """Lists the department subnets and the next hop of each, for the network team's routing tables."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from ipaddress import IPv4Network
@@ -104,7 +102,7 @@ def list_routes(
         if deployed_sites
         else {}
     )
-    hops = {site: {} if isinstance(answer, GovcloudError) else answer for site, answer in responses.items()}
+    hops = {site: answer for site, answer in responses.items() if not isinstance(answer, GovcloudError)}
     router_addresses = (
         SubnetRoute(subnet, bool(network), hops.get(subnet.site, {}).get(network.get("router")))
         for subnet, network in networks.items()

@@ -1,7 +1,5 @@
 """Determines this machine's source address as seen by a site's servers, and whether they allow SSH from it."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads the operator's SSH configuration, and overrides the settings in it that only suit interactive logins."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess
@@ -100,7 +98,7 @@ def read_ssh_settings(command: Sequence[str]) -> SshSettings:
             timeout=READ_TIMEOUT_S,
             check=False,
         )
-    except (subprocess.TimeoutExpired, FileNotFoundError):
+    except subprocess.TimeoutExpired, FileNotFoundError:
         return SshSettings()
     pairs = (line.partition(" ") for line in done.stdout.splitlines())
     return SshSettings({keyword: value for keyword, _, value in pairs}, done.stderr)

@@ -1,7 +1,5 @@
 """The SSH key that replaces Nova's key pairs on service hosts after a key rotation."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from cryptography.hazmat.primitives import serialization

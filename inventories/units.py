@@ -1,7 +1,5 @@
 """The systemd units that must run on a host, by the components that it runs."""
 
-from __future__ import annotations
-
 from inventories.components import Component
 from inventories.fleet import Host
 

@@ -1,7 +1,5 @@
 """Stores the secrets of a cloud in one file, encrypted with the cloud's passphrase."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from pathlib import Path

@@ -4,8 +4,6 @@ Each lab has a slot: one /24 of the benchmarking range (RFC 2544) and 64 address
 Both are split into /30 point-to-point links.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Collection
 from ipaddress import IPv4Address, IPv4Interface, IPv4Network

@@ -1,7 +1,5 @@
 """Checks that this machine can run a lab, by trying out each prerequisite."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Skews the clock of one systemd unit with libfaketime, because all lab hosts share the kernel's clock."""
 
-from __future__ import annotations
-
 import shutil
 import sysconfig
 import time

@@ -1,7 +1,5 @@
 """Manages the labs' entries in clouds.yaml. Labs share one file; a file that the user wrote is never changed."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from pathlib import Path
@@ -80,7 +78,7 @@ def is_lab_managed(path: Path) -> bool:
         return path.read_text(encoding="utf-8").startswith(MARKER + "\n")
     except FileNotFoundError:
         return True
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return False
 
 

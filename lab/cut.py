@@ -1,7 +1,5 @@
 """Injects and heals network faults: cuts off or slows down sites, links, carriers and hosts. All are idempotent."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 

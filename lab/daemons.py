@@ -1,7 +1,5 @@
 """Starts the lab's daemons under the process name `govlab` and waits until they are ready."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import subprocess

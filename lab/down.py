@@ -1,7 +1,5 @@
 """Tears a lab down. Resources are found by name, so this also works after all its processes were killed."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

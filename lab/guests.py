@@ -1,7 +1,5 @@
 """Starts lab hosts through Nova, as an operator does: Nova itself leaves them off after a power loss."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from govcloud.errors import OutsideFailed

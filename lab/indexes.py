@@ -1,7 +1,5 @@
 """Translates this machine's pip index settings into uv environment variables; as a script, prints shell exports."""
 
-from __future__ import annotations
-
 import configparser
 import os
 import shlex
@@ -63,7 +61,7 @@ def _read(path: Path) -> configparser.RawConfigParser:
     parser = configparser.RawConfigParser()
     try:
         parser.read(path, encoding="utf-8")
-    except (configparser.Error, UnicodeDecodeError):
+    except configparser.Error, UnicodeDecodeError:
         print(f"{path}: cannot be parsed; ignoring it", file=sys.stderr)
     return parser
 

@@ -1,7 +1,5 @@
 """Injects and heals named faults in a lab's sites, links and hosts. Both operations are idempotent."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass

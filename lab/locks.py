@@ -1,7 +1,5 @@
 """Advisory locks that the kernel frees when their holder dies."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Sets up a lab's network: control planes, edge routers, operator workstations, WAN links and their daemons."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

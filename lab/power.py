@@ -1,7 +1,5 @@
 """Simulates power loss, with no clean shutdown, for sites, power feeds and hosts, and restores power."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Finds the lab's processes by their file locks, namespaces and command lines, without PID files."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """The six OpenStack services of every lab site, with their standard ports and catalog entries."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

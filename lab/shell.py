@@ -1,7 +1,5 @@
 """Builds the command line that runs a command or shell in a lab host or on a site's operator workstation."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """One site of a lab on this machine: its names, folders, addresses and compute hosts."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from ipaddress import IPv4Interface
 from pathlib import Path

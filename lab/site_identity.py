@@ -1,7 +1,5 @@
 """Customises a site's cloned Keystone database with its own region, endpoints, passwords and keys."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.openstack.database import run_sql

@@ -1,7 +1,5 @@
 """Reports the state, API response times and memory use of every site of a lab."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace

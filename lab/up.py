@@ -1,7 +1,5 @@
 """Starts a lab: creates what is missing and leaves alone what is already running."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Runs the phases of `govcloud deploy`: prune, build, configure, reimage, patch and verify."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace

@@ -1,7 +1,5 @@
 """Plans a deployment for `govcloud plan`: its changes to stacks, hosts, the applications' data and defaults."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass

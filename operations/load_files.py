@@ -1,7 +1,5 @@
 """Loads a local directory into a managed application's folder or bucket, through one of the application's hosts."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

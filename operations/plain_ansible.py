@@ -1,7 +1,5 @@
 """Prepares a plain `ansible-playbook` run: locks the cloud, refuses what needs `govcloud deploy`, and opens secrets."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The Pulumi program that `pulumi up` runs: builds the resources of one stack from the topology file."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

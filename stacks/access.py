@@ -1,7 +1,5 @@
 """Reads from clouds.yaml a site's non-secret connection settings and the id of its OpenStack installation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The keystoneauth session for all logins and openstacksdk calls. Import this module lazily: it loads slowly."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time

@@ -1,7 +1,5 @@
 """Timeouts for queries to sites: a short one for connecting, then each site's configured API timeout."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

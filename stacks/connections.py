@@ -1,7 +1,5 @@
 """urllib3 pools with separate connect and idle timeouts, using the same proxies and CAs as `requests`."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Mapping

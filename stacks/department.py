@@ -1,7 +1,5 @@
 """Builds one department's project, networks and servers at one site, on top of the site's shared resources."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pulumi

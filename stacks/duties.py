@@ -1,7 +1,5 @@
 """Maps the duties that an organization can have, supervise (管), operate (运) and use (用), to Keystone roles."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from topology.model import Cloud, DutyName, RoleName, Site

@@ -3,8 +3,6 @@
 At each site, that network either exists already or is created by govcloud.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from stacks import names

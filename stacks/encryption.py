@@ -1,7 +1,5 @@
 """Sets up state encryption for a cloud: one passphrase and one salt for all its stacks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from govcloud.files import write_atomically

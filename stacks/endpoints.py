@@ -1,7 +1,5 @@
 """The OpenStack services that govcloud uses, and their endpoint overrides in clouds.yaml and in provider inputs."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

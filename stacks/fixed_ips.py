@@ -1,7 +1,5 @@
 """Assigns fixed IP addresses to the servers of services such as PostgreSQL, and of applications with a DNS name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from govcloud.errors import InputInvalid

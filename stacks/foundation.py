@@ -1,7 +1,5 @@
 """Builds a site's foundation, which all departments share: groups, flavors, images, external and zone networks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

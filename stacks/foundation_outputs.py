@@ -1,7 +1,5 @@
 """Lets a department's stack read the ids of a site's shared resources from the site's foundation stack."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

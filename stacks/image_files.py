@@ -1,7 +1,5 @@
 """Hashes a cloud's image files, so that changed content is detected even if the file name is the same."""
 
-from __future__ import annotations
-
 import hashlib
 import stat
 from collections.abc import Mapping
@@ -59,7 +57,7 @@ def _is_private(file: Path, folder: Path) -> bool:
     try:
         real = file.resolve()
         return not real.is_relative_to(folder.resolve()) and not real.stat().st_mode & stat.S_IROTH
-    except (OSError, RuntimeError):
+    except OSError, RuntimeError:
         return False
 
 

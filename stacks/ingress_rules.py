@@ -1,7 +1,5 @@
 """Computes servers' security group rules: common ones, those of each service kind, and the topology's `openings`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The inputs of each stack's Pulumi program, as frozen plain data. Nothing else affects what the program builds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

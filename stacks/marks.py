@@ -1,7 +1,5 @@
 """Labels each OpenStack object with an ownership mark, `govcloud <stack>`, that names the stack that created it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal

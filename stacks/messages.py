@@ -1,7 +1,5 @@
 """Deduplicates stack errors into one message per site and cause."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreachable

@@ -1,7 +1,5 @@
 """Derives unique resource names that fit the limits of OpenStack and of host names."""
 
-from __future__ import annotations
-
 import re
 
 from topology.model import FlavorSize

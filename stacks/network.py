@@ -1,7 +1,5 @@
 """Builds a department's network in one zone: the subnet, a router to the external network, and security groups."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Address
 from typing import Any

@@ -4,8 +4,6 @@ Behind a TLS proxy or NAT, a service builds its links from the scheme and host t
 link would send the token unencrypted or to another host, so only the link's query is used.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 from urllib.parse import parse_qs, urlsplit

@@ -1,7 +1,5 @@
 """Generates passwords that satisfy common password policies."""
 
-from __future__ import annotations
-
 import secrets
 import string
 

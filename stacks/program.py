@@ -1,7 +1,5 @@
 """The Pulumi program that builds one stack. The embedded engine and the Pulumi CLI both run this same program."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from importlib import import_module
 from pathlib import Path

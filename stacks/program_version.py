@@ -1,7 +1,5 @@
 """Computes the Pulumi program's version as a hash of its sources, so that a code change replans every stack."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from importlib.metadata import version
 from pathlib import Path

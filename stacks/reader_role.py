@@ -3,8 +3,6 @@
 With Cinder's default policy, the role `reader` can delete volumes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 
@@ -52,5 +50,5 @@ def _describe(site: Site) -> list[str]:
 def _read_record(home: StateDirectory) -> dict[str, list[str]]:
     try:
         return dict(json.loads((home.folder / RECORD_FILE).read_bytes()))
-    except (FileNotFoundError, ValueError, TypeError):
+    except FileNotFoundError, ValueError, TypeError:
         return {}

@@ -1,7 +1,5 @@
 """Builds the servers of one application or service, with their anti-affinity group, ports, volumes and floating IPs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

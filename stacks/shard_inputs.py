@@ -1,7 +1,5 @@
 """Derives the inputs of each stack's Pulumi program from the topology and its address plan."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping
 from ipaddress import IPv4Network

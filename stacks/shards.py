@@ -3,8 +3,6 @@
 Each site has one shard for its shared resources (the foundation) and one for each department.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import asdict, dataclass

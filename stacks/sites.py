@@ -1,12 +1,10 @@
 """Queries the OpenStack APIs of a cloud's sites in parallel, each with a timeout."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from importlib import import_module
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlsplit
 
 from urllib3.exceptions import ProxyError
@@ -21,7 +19,6 @@ from stacks.engine.openstack.causes import HttpStatusError, collect_failure, exp
 from stacks.engine.openstack.responses import extract_error_message
 from stacks.paging import Query, list_all_pages
 
-T = TypeVar("T")
 Connection = Any
 """An openstack.connection.Connection."""
 _DEFAULT_PORTS = {"http": 80, "https": 443}
@@ -40,7 +37,7 @@ def connect(entry: str, seconds: float, project: str = "") -> Connection:
     return SdkConnection(config=region)
 
 
-def query_sites(
+def query_sites[T](
     sites: Mapping[str, str], query: Callable[[str, Connection], T], seconds: Mapping[str, float]
 ) -> dict[str, T | GovcloudError]:
     """Run a query at every site and return each result or error. `sites` maps names to clouds.yaml entries.
@@ -78,11 +75,11 @@ def _log_in(_: str, connection: Connection) -> bool:
     return True
 
 
-def _query_site(site: str, entry: str, query: Callable[[str, Connection], T], seconds: float) -> T | GovcloudError:
+def _query_site[T](site: str, entry: str, query: Callable[[str, Connection], T], seconds: float) -> T | GovcloudError:
     return call_catching_errors(site, lambda: query(site, connect(entry, seconds)))
 
 
-def _convert_unexpected(site: str, result: T | Exception) -> T | GovcloudError:
+def _convert_unexpected[T](site: str, result: T | Exception) -> T | GovcloudError:
     """Return a query's result or GovcloudError unchanged. Turn any other exception into a "cannot parse" error."""
     if isinstance(result, GovcloudError):
         return result
@@ -180,7 +177,7 @@ def http_error(service: str, response: Any) -> OutsideFailed:
     return QueryRejected(status, what, fix)
 
 
-def call_catching_errors(site: str, call: Callable[[], T]) -> T | GovcloudError:
+def call_catching_errors[T](site: str, call: Callable[[], T]) -> T | GovcloudError:
     """Return the result of `call`, or the GovcloudError that corresponds to the exception it raises."""
     from keystoneauth1 import exceptions as keystone_errors  # noqa: PLC0415 - slow import
     from openstack import exceptions as sdk_errors  # noqa: PLC0415 - as above

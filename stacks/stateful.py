@@ -1,7 +1,5 @@
 """Lists the resource types whose deletion or replacement loses something that a redeploy cannot restore."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

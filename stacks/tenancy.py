@@ -1,7 +1,5 @@
 """Builds a department's Keystone project at a site, with its quotas, deployment account and role assignments."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pulumi

@@ -1,7 +1,5 @@
 """Two jump hosts and a server behind them: real sshd processes, each with a way to the next network only."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import platform

@@ -1,7 +1,5 @@
 """Runs `govcloud dashboard` as a user would, and opens it in Chromium."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import signal

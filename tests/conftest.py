@@ -1,7 +1,5 @@
 """Settings for every test: what the machine or the calling shell is like must not decide a result."""
 
-from __future__ import annotations
-
 import gc
 import json
 import os

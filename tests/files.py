@@ -1,7 +1,5 @@
 """Search directories that other processes change during the search."""
 
-from __future__ import annotations
-
 import fnmatch
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ports for servers that a test restarts, never starts, or starts at several addresses."""
 
-from __future__ import annotations
-
 import os
 import random
 import socket

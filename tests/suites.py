@@ -1,7 +1,5 @@
 """Assigns every test to one suite. A suite that has no constant here is a group of `make release`."""
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from pathlib import PurePosixPath
 

@@ -1,7 +1,5 @@
 """Tests of the command line: help, exit codes, JSON output and both languages."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -4,8 +4,6 @@ The archive holds a lab cloud that was deployed and drilled once. Its keys and p
 Only the directory of the image file was changed afterwards, to a neutral one.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

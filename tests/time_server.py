@@ -1,7 +1,5 @@
 """A small NTP server that serves this machine's clock, optionally shifted."""
 
-from __future__ import annotations
-
 import socket
 import struct
 import time

@@ -76,7 +76,7 @@ start_conda_jobs() {
 install_swift() {
     echo "getting Swift for the tests from PyPI" >&2
     eval "$(.venv/bin/python lab/indexes.py)"
-    .venv/bin/uv venv -q --clear --python .venv/bin/python "$tools/swift"
+    .venv/bin/uv venv -q --clear --python /usr/bin/python3 "$tools/swift"
     timeout 600 .venv/bin/uv pip install -q --compile-bytecode --python "$tools/swift/bin/python" -r "$SWIFT_LOCK"
     cp "$SWIFT_LOCK" "$tools/swift/lock.txt"
 }

@@ -1,7 +1,5 @@
 """The names of the service kinds. They come from the file names in `kinds/`, whose modules import the model."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from pkgutil import iter_modules
 

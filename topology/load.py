@@ -1,7 +1,5 @@
 """Loads a topology file or folder into a Cloud and collects all findings about it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Validates topologies: checks each for errors and, if there are none, reviews its design for risks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import date

@@ -1,7 +1,5 @@
 """`govcloud app load`: load existing files into a folder or bucket, or a dump into a database."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`govcloud app probe`: tries an application's probe against a URL, and prints each step."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`govcloud app credentials`, `secret` and `certificate`. Secrets travel in files or on stdin, never in arguments."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from getpass import getpass

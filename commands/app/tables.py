@@ -1,7 +1,5 @@
 """The output of `govcloud app add` and `govcloud app list`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The result of `validate` and `assess`, from which every output format is rendered."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Decides whether a topology change passes `validate --base` or `assess --base`, and finds its worst consequence."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """Output of `assess --base`: the effects of a topology change relative to an earlier revision."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 

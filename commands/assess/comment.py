@@ -1,7 +1,5 @@
 """Renders a result as a Markdown pull request comment: summary, changes, then collapsed details."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from html import escape

@@ -1,7 +1,5 @@
 """Writes the result of `validate` and `assess` as text, JSON, SARIF, JUnit or Markdown."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The impact matrix of the HTML assessment: one row per single failure, one column per service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Renders an assessment as a self-contained HTML page: bilingual, light and dark, with no scripts or external files."""
 
-from __future__ import annotations
-
 import os
 import webbrowser
 from collections.abc import Mapping, Sequence

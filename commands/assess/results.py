@@ -1,7 +1,5 @@
 """Converts validation findings and assessments into results that can be output in any format."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING

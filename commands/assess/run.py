@@ -1,7 +1,5 @@
 """`govcloud validate` and `govcloud assess`: build the result once, then output it in any format."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import replace

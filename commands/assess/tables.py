@@ -1,7 +1,5 @@
 """Renders a failure assessment as tables."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
@@ -253,4 +251,4 @@ def _join_texts(texts: Sequence[Text]) -> Text:
 
 def make_columns(en: Sequence[str], zh: Sequence[str]) -> tuple[Text, ...]:
     """Pair English and Chinese column headings."""
-    return tuple(map(Text, en, zh))
+    return tuple(map(Text, en, zh, strict=True))

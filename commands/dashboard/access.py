@@ -1,7 +1,5 @@
 """Who may see the dashboard: only those who have its token, which needs TLS on any address but loopback."""
 
-from __future__ import annotations
-
 import secrets
 import socket
 import ssl

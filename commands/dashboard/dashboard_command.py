@@ -1,7 +1,5 @@
 """The options and the help of `govcloud dashboard`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Chooses what the dashboard shows first: the present outages and failovers, and only then a run that is over."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """The rows of the dashboard's outage panel."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Renders the dashboard from what the monitor has. Every verdict on it comes from `status` or from a journal."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

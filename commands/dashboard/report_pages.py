@@ -1,7 +1,5 @@
 """Renders the page of a past run from its journal, after verifying the evidence. No stored page is ever served."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The dashboard's web server. A request reads only what the monitor already has, and never reaches the cloud."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """`govcloud bundle`: download the packages for hosts without internet access."""
 
-from __future__ import annotations
-
 import os
 import time
 from pathlib import Path

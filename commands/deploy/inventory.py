@@ -1,7 +1,5 @@
 """`govcloud inventory`: the Ansible dynamic inventory, and an export for logging in to hosts without govcloud."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable

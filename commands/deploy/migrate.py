@@ -1,7 +1,5 @@
 """`govcloud migrate`: rehearse, perform or cancel the migration of an application's data."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from pathlib import Path
 

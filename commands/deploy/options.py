@@ -1,7 +1,5 @@
 """The arguments and options for patches, images, secrets and migrations."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Annotated
 

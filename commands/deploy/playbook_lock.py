@@ -1,7 +1,5 @@
 """The process that holds the cloud's lock and secrets for a plain `ansible-playbook` run, and ends with that run."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

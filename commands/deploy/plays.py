@@ -1,7 +1,5 @@
 """Displays the progress and results of the Ansible plays that configure hosts."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager

@@ -1,7 +1,5 @@
 """`govcloud preflight`: prints the checks with one column per site, then the details of those that do not pass."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING

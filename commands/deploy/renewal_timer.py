@@ -1,7 +1,5 @@
 """Installs and tests the controller's daily renewal timer after a deployment, and removes it with the cloud."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path
@@ -40,7 +38,7 @@ def install_renewal_timer(console: Console, cloud: Cloud, path: Path) -> None:
             _run_systemctl("daemon-reload")
             _run_systemctl("enable", "--now", f"{name}.timer")
             _run_systemctl("start", f"{name}.service")
-    except (subprocess.SubprocessError, OSError, GovcloudError):
+    except subprocess.SubprocessError, OSError, GovcloudError:
         obstacle = Text(f"{name} failed: see `journalctl -u {name}`", f"{name} 执行失败：请查看 `journalctl -u {name}`")
     if obstacle:
         console.note(

@@ -1,7 +1,5 @@
 """The output of `govcloud plan`, `govcloud deploy` and `govcloud routes`."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The departments' applications in a drill's terminal output: their live status, and their measured results."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

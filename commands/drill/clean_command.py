@@ -1,7 +1,5 @@
 """`govcloud drill clean`: delete the test data that finished drills and recoveries left behind."""
 
-from __future__ import annotations
-
 import typer
 
 from commands import options as o

@@ -1,7 +1,5 @@
 """Summarises the status of a drill's test clients on one line, grouped by client kind."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Formats each journal event of a drill as one line of text."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 

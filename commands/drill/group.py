@@ -3,8 +3,6 @@
 A module named `commands/drill/*_command.py` adds further subcommands through its own Typer app, `commands`.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from pathlib import Path
 from typing import Annotated

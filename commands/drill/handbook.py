@@ -1,7 +1,5 @@
 """`govcloud handbook`: write a cloud's management handbook as printable pages."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs and removes isolated test failovers, and prints their reports."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Typer definitions of `govcloud drill test-failover` and `govcloud drill remove-test-failover`."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Annotated, Any
 

@@ -1,7 +1,5 @@
 """`govcloud drill list`: lists the scenarios and, for a topology, its declared drills and drill coverage."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime

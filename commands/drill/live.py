@@ -1,7 +1,5 @@
 """Live output of a running drill: each event as it happens, and the status of the test clients."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from threading import Event as Flag

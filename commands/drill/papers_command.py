@@ -1,7 +1,5 @@
 """`govcloud drill papers`: write the yearly drill plan, and the record and summary of each run, as printable pages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Typer definitions of the `govcloud report` commands."""
 
-from __future__ import annotations
-
 from commands import options as o
 from commands.registration import command, create_group
 from govcloud.console import Console

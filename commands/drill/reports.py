@@ -1,7 +1,5 @@
 """`govcloud report`: show drill reports, export them as metrics and verify that their evidence is unmodified."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Implementation of the `govcloud drill` commands: show, plan, run, vouch, resume, heal, history."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path

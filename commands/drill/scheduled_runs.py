@@ -1,7 +1,5 @@
 """Runs a drill command and, if the command is one of the topology's scheduled drills, records how it ended."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """`govcloud drill stop` and `govcloud drill allow`: set, show and clear the emergency stop for all drills."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """The summary of a finished drill or incident: its measurements, next to the objectives or the decisions taken."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tables of drill scenarios, drill plans and past runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """`govcloud flow compare`, `resync` and `password`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

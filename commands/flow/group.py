@@ -1,7 +1,5 @@
 """The commands under `govcloud flow` and `govcloud wave`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

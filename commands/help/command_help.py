@@ -1,7 +1,5 @@
 """The type of a command's help text."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from govcloud.text import Text

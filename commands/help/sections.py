@@ -1,7 +1,5 @@
 """Lists the commands in `--help` by task, each with the first sentence of its help."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """The help text of every command, with examples that can be run as shown."""
 
-from __future__ import annotations
-
 from commands.help.command_help import EXAMPLE_TOPOLOGY, CommandHelp
 from govcloud.text import Text
 

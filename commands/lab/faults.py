@@ -1,7 +1,5 @@
 """`govcloud lab cut`, `lab slow` and `lab heal`, and the table of the lab's WAN links."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Typer definitions of the `govcloud lab` commands."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 import typer

@@ -1,7 +1,5 @@
 """`govcloud lab power` switches lab sites and hosts off and on; `govcloud lab shell` opens a shell on them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """`make quickstart`: runs the real commands that deploy a small city and drill it, and prints a few lines for each."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """`govcloud lab check`, `up`, `down` and `status`: call the `lab` package and print the results."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from pathlib import Path

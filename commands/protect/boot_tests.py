@@ -1,7 +1,5 @@
 """`govcloud protect test`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import UTC, datetime
 from functools import cache

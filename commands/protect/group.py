@@ -1,7 +1,5 @@
 """The commands under `govcloud protect`."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import typer

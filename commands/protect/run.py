@@ -1,7 +1,5 @@
 """`govcloud protect run` and `protect verify`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import nullcontext, suppress
 from pathlib import Path

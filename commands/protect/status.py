@@ -1,7 +1,5 @@
 """`govcloud protect status` and `protect remove`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The surviving copies of a database, as `recover` lists them, and the cost of promoting one of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """One inspection of a cloud for `govcloud recover`: its findings, its recovery plan, and who must sign that plan."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What `recover` and `switchover` share: their options and JSON result, and confirming and executing a plan."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """`govcloud protect failback`, and the output that it shares with a failover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What a recovery plan may lose, as `recover` prints it and as its approver signs it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime

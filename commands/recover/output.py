@@ -1,7 +1,5 @@
 """What `govcloud recover` prints: findings, client impact, repairs, the plan and commands, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`govcloud recover` and `govcloud switchover`: diagnose, confirm, act and observe again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The part of `govcloud recover` for servers that are copied whole: fence what has returned, plan, and fail over."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterator
 from dataclasses import asdict

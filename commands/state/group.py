@@ -1,7 +1,5 @@
 """The commands under `govcloud state`."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`govcloud state recover`: rebuild lost deployment state, without generating new secrets for existing hosts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from pathlib import Path

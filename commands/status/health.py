@@ -1,7 +1,5 @@
 """Prints `govcloud status`: the verdict, then the problems, the services, the applications and the sites."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

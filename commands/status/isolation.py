@@ -1,7 +1,5 @@
 """`govcloud status --isolation`: which tenants reach each other."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

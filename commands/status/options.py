@@ -1,7 +1,5 @@
 """The options that choose what `govcloud status` checks."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from commands.parameters import build_option

@@ -1,7 +1,5 @@
 """`govcloud status --readiness`: whether the cloud could be recovered today."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

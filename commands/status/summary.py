@@ -1,7 +1,5 @@
 """The verdict, the problems and the next command, as `status` and the dashboard both show them."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from pathlib import Path

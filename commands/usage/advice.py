@@ -1,7 +1,5 @@
 """Presents the right-sizing advice."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any

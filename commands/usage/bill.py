@@ -1,7 +1,5 @@
 """Presents a bill: its totals, the owners' budgets and savings, and what is unknown about it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from datetime import datetime

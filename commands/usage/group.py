@@ -1,7 +1,5 @@
 """The commands under `govcloud usage`."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Writes the result of a `govcloud usage` command as tables, JSON, CSV and a bilingual page with bar charts."""
 
-from __future__ import annotations
-
 import csv
 import io
 import unicodedata

@@ -1,7 +1,5 @@
 """Presents the yearly demand plan: the requests, their approvers, and the first month that does not fit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from decimal import Decimal

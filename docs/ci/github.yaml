@@ -16,7 +16,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 2}
       - uses: actions/setup-python@v5
-        with: {python-version: "3.12"}
+        with: {python-version: "3.15"}
       - uses: actions/cache@v4
         with: {path: ~/.cache/pip, key: "govcloud-${{ vars.GOVCLOUD_SOURCE }}"}
       - name: install

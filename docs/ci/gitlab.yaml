@@ -1,6 +1,6 @@
 # Copy to .gitlab-ci.yml, or include it there. What to set: docs/how-to/check-changes.md of govcloud.
 govcloud:
-  image: python:3.12
+  image: python:3.15
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   variables:

@@ -1,7 +1,5 @@
 """Predicts from the topology which kinds of failure a declared drill tests for each database and application."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.coverage.rehearsals import (

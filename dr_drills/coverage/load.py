@@ -1,7 +1,5 @@
 """Computes a cloud's drill coverage from the run journals on this machine and those that others wrote to etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from datetime import datetime
 

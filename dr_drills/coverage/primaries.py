@@ -1,7 +1,5 @@
 """Reads from the first event of a drill's journal which databases lost their primary to the drill."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

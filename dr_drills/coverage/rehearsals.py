@@ -1,7 +1,5 @@
 """Reads from a drill's journal which kinds of failure it tested, for which databases and applications."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Computes when each database and application was last drilled for each kind of failure, and what is overdue."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

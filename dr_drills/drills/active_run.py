@@ -1,7 +1,5 @@
 """What starting a drill and starting a recovery share: the lock, the approvals, the journal and the report."""
 
-from __future__ import annotations
-
 import signal
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ This metric is called the drill mark. Its value is its expiry time, after which 
 even if the controller dies. The alert rules that use it are in playbooks/roles/monitoring/templates/alerts.yml.j2.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterable, Iterator

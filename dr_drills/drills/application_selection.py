@@ -1,7 +1,5 @@
 """Decides which of the departments' applications a run measures, and builds their test clients."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

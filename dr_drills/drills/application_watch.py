@@ -1,7 +1,5 @@
 """Measures the departments' applications during a drill or recovery. Their failures raise no error here."""
 
-from __future__ import annotations
-
 import math
 import re
 from abc import ABC, abstractmethod

@@ -1,7 +1,5 @@
 """Power-off attestations: a person's signed statement that a site is off, used when SSH and Nova cannot confirm it."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Sequence

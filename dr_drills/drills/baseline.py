@@ -1,7 +1,5 @@
 """Lets a drill begin only at a moment when all its test clients have been served without a failure for a while."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -3,8 +3,6 @@
 The decision is made by two observers (probes in different locations), by the Patroni cluster itself, or by a person.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Starts a drill under its guard rails, and heals the faults that interrupted drills left behind."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The objects through which a drill or recovery changes and observes a cloud. Tests replace them with simulations."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field

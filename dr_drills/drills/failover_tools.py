@@ -1,7 +1,5 @@
 """What drills and recoveries need besides the `DeployedCloud`: fencing, power control, observation and a lab."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """Decides whether a run acts on a lab or on production, and lists what a drill cannot test in that environment."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Measures the lag of the data flows during a drill, and compares their rows at its end."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager

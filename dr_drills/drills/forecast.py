@@ -1,7 +1,5 @@
 """Predicts the steps and timeline of a drill before it runs. Has no side effects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Checks that refuse to start a run: a stale or impossible plan, faults outside a lab, or an unhealthy cloud."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from dr_drills.drills.failover_tools import build_database_driver

@@ -1,7 +1,5 @@
 """Undoes the faults that a drill injected, and records in its journal whether each fault is gone."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import Protocol

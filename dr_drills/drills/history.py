@@ -1,7 +1,5 @@
 """Reads a drill's journal events to find its active faults, fenced sites and finished phases. No side effects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 

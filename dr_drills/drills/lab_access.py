@@ -1,7 +1,5 @@
 """Features that need a local lab: fault injection, power state, and host access that bypasses the lab's network."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cache

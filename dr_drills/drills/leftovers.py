@@ -1,7 +1,5 @@
 """Deletes a run's test rows, objects and application records, and keeps track of the runs that left some behind."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable
 from contextlib import suppress

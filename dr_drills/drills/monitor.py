@@ -1,7 +1,5 @@
 """Monitors a cloud during a drill: its failing health checks, and whether its sites are reachable."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Protocol

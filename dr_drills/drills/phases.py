@@ -3,8 +3,6 @@
 `dr_drills/drills/run.py` and `dr_drills/recovery/run.py` each put them in their own order.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Plans a drill against the current state of a cloud: its steps and their expected durations."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Publishes the metrics of drills, scheduled runs and restore rehearsals to the monitoring servers' node exporters."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Finds the copies of drill journals in the cloud's etcd, so that a drill can be resumed and verified from any site."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

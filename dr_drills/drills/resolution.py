@@ -1,7 +1,5 @@
 """Resolves a scenario's symbolic targets to the actual sites, links and hosts of a cloud. Has no side effects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Self

@@ -4,8 +4,6 @@ The order is: check health, measure a baseline, inject faults, recover, confirm 
 rejoin the lost sites, and count lost writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from functools import partial

@@ -3,8 +3,6 @@
 A plan that can lose data needs a second person's signature. Resuming without etcd quorum needs two signatures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

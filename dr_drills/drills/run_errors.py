@@ -1,7 +1,5 @@
 """The errors that end a run, and how they appear among the reasons for its verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Lists a cloud's recorded drill runs, and checks that an unfinished run can be resumed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime

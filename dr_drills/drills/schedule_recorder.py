@@ -1,7 +1,5 @@
 """Records the start and the outcome of a scheduled run, in the state directory and on the monitoring servers."""
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Stores the outcome of each scheduled drill, including drills that were refused before they had a journal."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The conditions that stop a running drill: `drill stop` and, on production, real failures and long outages."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Checks that the sites, services and other targets that an operator names exist."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from govcloud.errors import WrongUsage

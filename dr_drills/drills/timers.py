@@ -1,7 +1,5 @@
 """Renders a systemd service and timer for each scheduled drill of a topology. Has no side effects."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

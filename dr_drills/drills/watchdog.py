@@ -1,7 +1,5 @@
 """Checks a running drill's stop conditions in the background, and interrupts the drill as soon as one is met."""
 
-from __future__ import annotations
-
 import signal
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence

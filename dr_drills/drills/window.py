@@ -1,7 +1,5 @@
 """Checks that a scheduled drill starts within its time window, so that a drill that is long overdue is skipped."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Callable

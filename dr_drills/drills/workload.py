@@ -1,7 +1,5 @@
 """The test traffic of a drill: clients that use the services and write marker rows, and the verdict based on them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path

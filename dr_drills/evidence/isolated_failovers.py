@@ -1,7 +1,5 @@
 """The stored results of isolated test failovers: `test-failovers/RUN/report.json` in a cloud's state directory."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The phases of a drill, in order, and which phase each action of a plan belongs to."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from govcloud.text import Text

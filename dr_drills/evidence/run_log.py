@@ -1,7 +1,5 @@
 """Writes a drill's events to its journal, before and after each action, and passes each event to a listener."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """The interface between failover plans and database engines, and the choice of a driver for each service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol

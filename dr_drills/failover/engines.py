@@ -1,7 +1,5 @@
 """The failover driver of each kind of database."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Executes failover plans in a loop: observe the clusters, plan again, run the first step, until no step is left."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

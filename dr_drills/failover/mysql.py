@@ -1,7 +1,5 @@
 """The MySQL failover driver. The members elect and rejoin by themselves; a step holds, releases or chooses one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime

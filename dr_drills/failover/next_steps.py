@@ -1,7 +1,5 @@
 """Hints that tell the operator what to do after a drill or recovery that left the cloud unhealthy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from dr_drills.evidence.journal.event import Event, EventKind

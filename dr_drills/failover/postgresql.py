@@ -1,7 +1,5 @@
 """The PostgreSQL failover driver: maps each plan action to its Patroni or etcd code and to the access it needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum

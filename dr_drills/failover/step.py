@@ -3,8 +3,6 @@
 Nothing here depends on the database engine: the driver passes in the action.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace

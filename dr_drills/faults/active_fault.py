@@ -1,7 +1,5 @@
 """The tuple that identifies an injected fault in drills and fault injectors."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """Translates a fault into what each host must do, and chooses the hosts that observe it. Has no side effects."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from hashlib import sha256

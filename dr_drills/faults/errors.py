@@ -1,7 +1,5 @@
 """The errors of fault injection on production."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from dr_drills.faults.active_fault import ActiveFault

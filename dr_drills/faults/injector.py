@@ -1,14 +1,12 @@
 """Injects faults into any deployed cloud, through SSH and Nova only. See docs/how-to/production-drills.md."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, partial
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from dr_drills.failover.hosts.nova import NovaPower, NovaServerRef
 from dr_drills.faults import errors, servers
@@ -30,7 +28,6 @@ from playbooks.host.faults import DescribeSession, InspectFault, ListFaults, Rem
 from topology.derived.production_faults import find_fault_support
 from topology.derived.service_units import DATABASE_HOMES
 
-T = TypeVar("T")
 LOGIN_TIMEOUT_S = 30.0
 EFFECT_TIMEOUT_S = 120.0
 """How long services may take to stop. It is longer than the 90 s that systemd allows Patroni."""
@@ -326,7 +323,7 @@ def build_expiry_program() -> str:
     return build_standalone_program("faults") + "module.HostFaults().answer(module.ExpireFault(sys.argv[1]))\n"
 
 
-def _call_hosts(hosts: Iterable[str], call: Callable[[str], T], seconds: float) -> dict[str, T | Unknown]:
+def _call_hosts[T](hosts: Iterable[str], call: Callable[[str], T], seconds: float) -> dict[str, T | Unknown]:
     return call_parallel({host: partial(call, host) for host in sorted(hosts)}, seconds + 1)
 
 

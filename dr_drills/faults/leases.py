@@ -1,7 +1,5 @@
 """Renews the lease of an injected fault on each of its hosts, and records the hosts on which it expired early."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from threading import Event, Thread

@@ -1,7 +1,5 @@
 """Verifies a network cut: endpoints that other hosts and this machine reached before must now be unreachable."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Renders the nftables rules that simulate a network cut. They stop matching once their `lease` set times out."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, ip_address
 from typing import Literal, Self

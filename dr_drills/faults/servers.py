@@ -1,7 +1,5 @@
 """Stops and starts a server through Nova. Nova has no timer, so this fault does not expire without the controller."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from dr_drills.faults.active_fault import ActiveFault

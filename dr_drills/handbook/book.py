@@ -1,7 +1,5 @@
 """Assembles a cloud's management handbook from its topology and its drill evidence."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The handbook's chapter on duties: which organisation supervises, operates and uses what."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.papers.paper import BlankSpace, GridTable, PaperBlock, PaperCell, Subheading

@@ -1,7 +1,5 @@
 """The handbook's chapter on performance figures, which keeps objectives, predictions and measurements apart."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 

@@ -1,7 +1,5 @@
 """The handbook's chapter on security measures: networks, open ports and the backup requirements of GB/T 22239."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.papers.paper import GridTable, PaperBlock, PaperCell, StyledText, Subheading

@@ -1,7 +1,5 @@
 """The handbook's chapter on supervision: the supervisors' controls, the review's findings and the drills."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.papers.coverage_tables import list_coverage_blocks

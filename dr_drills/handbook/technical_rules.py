@@ -1,7 +1,5 @@
 """The handbook's chapter on technical rules: the sites, tiers, backups, server templates and services."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.papers.paper import CellPart, GridTable, PaperBlock, PaperCell, StyledText, Subheading

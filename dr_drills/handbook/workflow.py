@@ -1,7 +1,5 @@
 """The handbook's chapter on workflow: the commands for each task, and the drill calendar."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.papers.paper import BlankSpace, GridTable, PaperBlock, PaperCell, StyledText, Subheading

@@ -1,7 +1,5 @@
 """Access to the database hosts whose records an incident report quotes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What an incident report needs from each kind of database, and the modules that provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 

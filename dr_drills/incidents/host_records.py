@@ -1,7 +1,5 @@
 """Reads the database hosts' own records for an incident report: their last commits, clocks and saved transactions."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Mapping, Sequence

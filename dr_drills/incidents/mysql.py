@@ -1,7 +1,5 @@
 """Reads a MySQL member's last commit and saved transactions for an incident report."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Reads a PostgreSQL host's last commits and saved copies for an incident report. The server may be stopped."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The parts of a run in which the recovery from a real failure differs from a planned move."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 A recovery can wait long for a second person, and its journal begins only after that.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The data printed in the record and summary documents of a drill, recovery or test failover."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Builds the coverage tables of the yearly drill plan: overdue drills, unplanned drills, and the latest results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.coverage.rehearsals import FAILURE_KINDS

@@ -1,7 +1,5 @@
 """Builds the content of the printed record and summary of a drill or recovery from its journal and report."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Turns the journal events of a drill or recovery into the lines of its record."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple

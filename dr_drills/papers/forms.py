@@ -1,7 +1,5 @@
 """The fields of the printed drill documents that people fill in by hand, modelled on annex A of GB/T 38645-2020."""
 
-from __future__ import annotations
-
 from dr_drills.papers.account import RunAccount
 from dr_drills.papers.paper import (
     BlankSpace,

@@ -1,7 +1,5 @@
 """Builds the content of the printed record and summary of an isolated test failover from its stored result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from dr_drills.evidence.isolated_failovers import IsolatedFailoverResult, StoredMessage

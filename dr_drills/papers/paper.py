@@ -1,7 +1,5 @@
 """The building blocks of a paper: a printable, bilingual drill document such as a plan, record or summary."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Names the organisations and departments that a drill involves."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from govcloud.text import Text

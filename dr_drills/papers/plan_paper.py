@@ -1,7 +1,5 @@
 """Lays out the yearly drill plan as a printable document."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from dr_drills.papers.account import ENVIRONMENTS, RunKind

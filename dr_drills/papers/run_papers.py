@@ -1,7 +1,5 @@
 """Lays out the two printable documents of a drill or recovery: its record and its summary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

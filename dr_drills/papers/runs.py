@@ -1,7 +1,5 @@
 """Finds the drills, recoveries and test failovers in a cloud's state directory, and reads each after verifying it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Verifies a run's journal before its documents are printed, so that an unverified pass is never shown as a pass."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Formats dates, durations, lists and names for the printed drill documents, in English and Chinese."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import date, datetime
 from typing import Any

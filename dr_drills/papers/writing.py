@@ -1,7 +1,5 @@
 """Writes the requested printable drill documents (yearly plan, records and summaries) in English and Chinese."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo

@@ -1,7 +1,5 @@
 """Collects the content of a yearly drill plan: the scheduled drills, the gaps in coverage, and the runs so far."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -100,5 +98,5 @@ def _list_run_rehearsals(run: StoredRun) -> list[Rehearsal]:
         if run.is_test_failover:
             return list(list_test_failover_rehearsals(read_test_failover_result(run.folder, run.events)))
         return list(list_rehearsals(run.cloud, run.events))
-    except (OSError, LookupError, TypeError, ValueError, AttributeError):
+    except OSError, LookupError, TypeError, ValueError, AttributeError:
         return []  # Such evidence is invalid, which the plan's list of runs shows.

@@ -1,7 +1,5 @@
 """Computes the start times of the declared drills in one year, and which of them are not permitted on production."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta

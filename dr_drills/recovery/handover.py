@@ -1,7 +1,5 @@
 """Stops running drills and cleans up interrupted runs, so that `govcloud recover` can handle a real failure."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

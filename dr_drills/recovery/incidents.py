@@ -3,8 +3,6 @@
 An incident whose hosts came back without a plan is closed by adding their records to its last run's journal.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence

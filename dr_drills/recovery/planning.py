@@ -1,7 +1,5 @@
 """Diagnoses a cloud's databases and plans a recovery or a switchover, without changing anything."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Resumes a run whose govcloud process died, as the recovery or the drill that its journal records."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime

@@ -4,8 +4,6 @@ It injects no faults, starts on an unhealthy cloud, and obeys neither rehearsal 
 order is: record the state, run the plan, confirm that service is stable, rejoin the lost sites, and count lost writes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Tests whether each service works by using it as a client would. No probe leaves a row or an object behind."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Diagnoses a cloud from its observed state: each failed component, the visible cause, and the repair. No I/O."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from dataclasses import replace

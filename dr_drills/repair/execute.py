@@ -1,7 +1,5 @@
 """Executes repairs. Each one is idempotent and is recorded in a journal before it starts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass

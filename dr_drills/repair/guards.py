@@ -1,7 +1,5 @@
 """Decides whether a database or an etcd member can be started without risking split-brain. Has no side effects."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from dr_drills.repair.state import CloudState, HostState

@@ -1,7 +1,5 @@
 """Collects a cloud's state for `govcloud recover`: health checks, host reports, Nova status and client probes."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Decides which repairs are due and how long `govcloud recover` keeps waiting. The caller supplies the time."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 

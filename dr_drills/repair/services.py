@@ -1,7 +1,5 @@
 """Diagnoses the systemd units, database and etcd member of a host that accepts SSH. Has no side effects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Diagnoses a host that answers but cannot write: a stalled or failed volume, or a hung PostgreSQL. No I/O."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from dr_drills.repair.guards import check_database_start, check_server_start

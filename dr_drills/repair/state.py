@@ -1,7 +1,5 @@
 """The data types of `govcloud recover`: the observed state of a cloud, and the findings and repairs derived from it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum

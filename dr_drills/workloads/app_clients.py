@@ -1,7 +1,5 @@
 """Test clients that go through DNS (GSLB): one only resolves a name, the other also calls the application."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from itertools import count

@@ -1,7 +1,5 @@
 """Computes an application's outage, lost records and lost files from its attempts and read results. No I/O."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -58,7 +56,8 @@ def measure_application_outage(
 
     possible, certain = list_others(whole.spans, early.spans), list_others(whole.observed, early.observed)
     others = [None if span.back_s is None else span.back_s - span.began_s for span in possible]
-    highs, durations = [document["high_s"], *others], [document["seconds"], *others]
+    highs: list[Any] = [document["high_s"], *others]
+    durations: list[Any] = [document["seconds"], *others]
     is_comparable = bool(document["seconds"]) and database_back_s is not None
     return {
         **document,

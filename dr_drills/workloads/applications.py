@@ -1,7 +1,5 @@
 """Runs the applications' test clients, then reads their test records back to count losses, and deletes them."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The attempt log: one JSON line per test client request, written as soon as the request ends, to survive a crash."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The test client interface, and the record of one request (an attempt) with its timing and outcome."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Slows down the test client of an application that answers slowly, so that a drill does not overload it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice

@@ -1,7 +1,5 @@
 """The test clients that write to or read from a database, and the list of a cloud's clients with the demo's."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A test client's pool of database connections, with failover between the database proxies."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the databases that a drill's test clients use: the demo application's, or that of the built-in SQL probe."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 

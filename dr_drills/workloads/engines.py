@@ -1,7 +1,5 @@
 """What a drill's test clients need from each kind of database, and the modules that provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Measures data loss by comparing acknowledged writes with the database, before and after a failed site rejoins."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable
 from dataclasses import asdict, dataclass

@@ -1,13 +1,10 @@
 """Creates, reads and deletes the marker rows: uniquely named rows that a drill's test clients write to detect loss."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
 from itertools import chain
-from typing import TypeVar
 
 from dr_drills.workloads.database_targets import DatabaseTarget, list_database_targets
 from dr_drills.workloads.engines import CLIENT_ENGINES, MarkerStore
@@ -19,7 +16,6 @@ from inventories.fleet import Fleet
 
 DATABASE_TIMEOUT_S = 10.0
 """The timeout for connecting through each proxy, and for each statement."""
-Result = TypeVar("Result")
 
 
 def get_marker_table_name(run: str) -> str:
@@ -54,11 +50,11 @@ class MarkerTables:
         """Delete the table and the rows that the drill's test clients wrote. Idempotent. Raises NoAnswer."""
         self._run_in_each_database(lambda table: table.drop())
 
-    def _run_in_each_database(self, work: Callable[[MarkerStore], Result]) -> list[Result]:
+    def _run_in_each_database[Result](self, work: Callable[[MarkerStore], Result]) -> list[Result]:
         targets = {one.service: one for one in list_database_targets(self.fleet, self.credentials, self.services)}
         return [self._run_on_primary(target, work) for target in targets.values()]
 
-    def _run_on_primary(self, target: DatabaseTarget, work: Callable[[MarkerStore], Result]) -> Result:
+    def _run_on_primary[Result](self, target: DatabaseTarget, work: Callable[[MarkerStore], Result]) -> Result:
         """Call `work` with the table through the first proxy that works, and return its result.
 
         All proxies are tried at once. Waiting in turn for those at lost sites would add to the measured outage.

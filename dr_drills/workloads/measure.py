@@ -1,7 +1,5 @@
 """Computes a drill's measurements from the test clients' attempts: outages, lost rows and split-brain."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The session and the marker table of a drill's test clients in a MySQL service."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Uploads test objects to the object stores during a drill, and afterwards verifies that each exists at every site."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
@@ -9,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from hashlib import sha256, shake_128
 from itertools import count, pairwise
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from dr_drills.workloads.attempt_log import OBJECT_ATTEMPTS_FILE, read_attempt_log
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome, ClientKind
@@ -21,7 +19,6 @@ from health.probes.http_client import ProbeClient
 from health.probes.objects import delete_object, get_local_object, list_object_stores, put_object
 from inventories.fleet import Fleet, Host
 
-Result = TypeVar("Result")
 UPLOADS_PER_SECOND = 1.0
 OBJECT_BYTES = 4096
 CONNECT_TIMEOUT_S, RESPONSE_TIMEOUT_S = 0.25, 5.0
@@ -135,7 +132,7 @@ class ObjectWorkload:
         return [one for one in recorded if one.client == client.name]
 
 
-def _call_for_each_marker(
+def _call_for_each_marker[Result](
     work: Callable[[Host, str], Result], server: Host, markers: Iterable[str]
 ) -> dict[str, Result]:
     """Call `work` in parallel for each test object (named by its marker) on one server; return the successes."""

@@ -1,7 +1,5 @@
 """Computes how long a service was unavailable to the test clients after a fault, with lower and upper bounds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace

@@ -1,10 +1,8 @@
 """The session and the marker table of a drill's test clients in a PostgreSQL service."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 from psycopg import sql
@@ -24,7 +22,6 @@ DROP_TABLE = sql.SQL("DROP TABLE IF EXISTS {}")
 SELECT_MARKERS = sql.SQL("SELECT marker FROM {}")
 INSERT_MARKER = sql.SQL("INSERT INTO {} (marker) VALUES ($1) RETURNING host(inet_server_addr())")
 
-Result = TypeVar("Result")
 Connection = psycopg.Connection[tuple[Any, ...]]
 
 
@@ -66,7 +63,7 @@ class MarkerTable:
         if self.target.is_demo:
             connection.execute(load_service_probe().sql.delete_by_label, [self.name])
 
-    def _run_on_primary(self, work: Callable[[Connection], Result]) -> Result:
+    def _run_on_primary[Result](self, work: Callable[[Connection], Result]) -> Result:
         try:
             with open_connection(
                 self.login, self.credentials, self.timeout_s, writes=True, target_session_attrs="read-write"

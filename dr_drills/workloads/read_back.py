@@ -1,7 +1,5 @@
 """Reads a run's test transactions back through an application's own interface, and deletes them afterwards."""
 
-from __future__ import annotations
-
 import math
 import secrets
 import time

@@ -1,7 +1,5 @@
 """Saves the marker and IDs (receipt) of each test record, so that a resumed run can read it back and delete it."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

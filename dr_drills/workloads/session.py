@@ -1,7 +1,5 @@
 """A PostgreSQL session for test clients. Every wait has a deadline, and errors say if a write may have committed."""
 
-from __future__ import annotations
-
 import select
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The test client of a department's application, which uses the application's own probe as a user would."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from itertools import count

@@ -1,7 +1,5 @@
 """Waits until the test clients see an outage, or until all of them are served again."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import takewhile

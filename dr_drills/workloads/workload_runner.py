@@ -1,7 +1,5 @@
 """Runs the test clients continuously at a fixed rate and records the outcome of every attempt."""
 
-from __future__ import annotations
-
 import math
 import secrets
 import time

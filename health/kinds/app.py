@@ -1,7 +1,5 @@
 """Health rules and smoke tests for applications: instance state, and read-after-write across the active sites."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Probes and smoke tests for the departments' applications. Their health rules are in `health.status`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial

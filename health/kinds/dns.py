@@ -1,7 +1,5 @@
 """Health rules and smoke tests for the DNS (GSLB) servers and the database proxies that run beside them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial

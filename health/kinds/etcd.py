@@ -1,7 +1,5 @@
 """Health rules and a smoke test for etcd clusters: quorum, equal data, alarms, free space and access filters."""
 
-from __future__ import annotations
-
 import secrets
 from collections import Counter
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Health rules and smoke tests for monitoring: metrics collection, log shipping and alert delivery."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

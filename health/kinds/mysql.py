@@ -1,7 +1,5 @@
 """Health rules and smoke tests for MySQL groups: the primary, the members, their lag and the backups."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass

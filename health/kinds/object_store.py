@@ -1,7 +1,5 @@
 """Health rules and smoke tests for object stores (replication, write quorum, free space) and their backups."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field

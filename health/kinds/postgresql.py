@@ -1,7 +1,5 @@
 """Health rules for Patroni clusters: the primary, synchronous standbys and replication lag."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 

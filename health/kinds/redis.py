@@ -1,7 +1,5 @@
 """Health rules and the smoke test for Redis: each cache has one primary, which the other two servers follow."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial

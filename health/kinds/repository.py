@@ -1,7 +1,5 @@
 """The health rule and smoke test for package repositories."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial

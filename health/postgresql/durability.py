@@ -1,7 +1,5 @@
 """Health rules for PostgreSQL: commit durability, WAL archiving and retention, connections and XID wraparound."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

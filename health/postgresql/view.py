@@ -1,7 +1,5 @@
 """The status of a Patroni cluster and its members, as the health rules and reports see it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Health rules on what the database hosts report themselves: write stalls, diverged commits and overusing tenants."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.parallel import Unknown

@@ -1,7 +1,5 @@
 """Finds the source address from which this machine reaches a site's servers, directly or through jump hosts."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

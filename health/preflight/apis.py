@@ -1,7 +1,5 @@
 """A read-only client for a site's OpenStack APIs; follows pagination and turns HTTP errors into GovcloudError."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

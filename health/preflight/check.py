@@ -1,7 +1,5 @@
 """The types of `govcloud preflight`: checks, their findings and their results."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The read-only queries of preflight at the sources and targets of whole servers."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -3,24 +3,21 @@
 Each fact is an immutable value, or the error that prevented reading it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network
-from typing import Literal, TypeVar
+from typing import Literal
 
 from govcloud.errors import GovcloudError, OutsideFailed
 from govcloud.text import Text
 from inventories.source_address import SourceAddressCheck
 
-T = TypeVar("T")
 NOT_QUERIED = OutsideFailed(
     Text("this information was not queried from the site", "未向该中心查询此项信息"), code="preflight-fact-unread"
 )
 
 
-def require_fact(fact: T | GovcloudError) -> T:
+def require_fact[T](fact: T | GovcloudError) -> T:
     """Return a value that preflight read from a site. If the query failed, raise the stored error instead."""
     if isinstance(fact, GovcloudError):
         raise fact

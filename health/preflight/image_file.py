@@ -1,7 +1,5 @@
 """Detects the format of an image file from its first bytes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import yaml
@@ -40,6 +38,6 @@ def _is_recipe(head: bytes) -> bool:
         return False
     try:
         document = yaml.safe_load(head.decode())
-    except (yaml.YAMLError, UnicodeDecodeError):
+    except yaml.YAMLError, UnicodeDecodeError:
         return False
     return isinstance(document, dict) and {"suite", "packages"} <= document.keys()

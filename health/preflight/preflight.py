@@ -1,7 +1,5 @@
 """Checks all sites in parallel, before anything is changed, for whether the cloud can be deployed there."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

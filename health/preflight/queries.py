@@ -1,7 +1,5 @@
 """The read-only OpenStack queries of preflight. FACT_QUERIES maps each field of SiteFacts to its query."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
@@ -373,6 +371,6 @@ def _parse_number(value: Any) -> float | None:
     """Parse a Cinder driver's numeric or string value as a float; return None for words such as `infinite`."""
     try:
         number = float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     return number if math.isfinite(number) else None

@@ -4,8 +4,6 @@ A temporary account with only that role sends one write request to each service.
 they are allowed, so the account is the only object that needs to be removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial

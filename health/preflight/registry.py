@@ -1,7 +1,5 @@
 """All preflight checks, ordered so that fixing the earlier ones first saves the most time."""
 
-from __future__ import annotations
-
 from health.preflight.check import PreflightCheck
 from health.preflight.checks.capacity import CAPACITY_CHECKS
 from health.preflight.checks.images import IMAGE_CHECKS

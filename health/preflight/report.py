@@ -1,7 +1,5 @@
 """The preflight report: results by site, with identical problems merged."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Computes what a topology requires of a site before it can be deployed there; performs no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Reads the data for one site's preflight checks with parallel, read-only OpenStack calls, each with a timeout."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The trial of `preflight --try`: deploys one small server per site, logs in over SSH, and destroys it again."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

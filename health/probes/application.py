@@ -1,7 +1,5 @@
 """A client for a service of `kind: app`: reads its health, submits forms and looks up their receipts."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from urllib.parse import quote
 

@@ -1,7 +1,5 @@
 """Reads the state of a managed application's instance from its agent."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass
@@ -56,7 +54,7 @@ def read_agent(address: str, timeouts: RequestTimeouts) -> InstanceReading:
             if JOB_NAME.fullmatch(name) and job["ok"] is not None
         )
         return InstanceReading(InstanceState(document["state"]), _format_field(document.get("reason")), jobs)
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         raise NoAnswer(
             Text(
                 f"the agent's response (HTTP {response.status}) is not a health report",

@@ -1,7 +1,5 @@
 """Reads the state of the departments' applications: their instances, DNS names and own-domain certificates."""
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The CA that probes trust, and the credentials they authenticate with."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Mapping

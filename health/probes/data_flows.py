@@ -1,7 +1,5 @@
 """Parses the metrics of the data flow agent, and explains the problems that it reports."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

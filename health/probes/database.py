@@ -1,11 +1,9 @@
 """A PostgreSQL client for probes: uses TLS and a statement timeout, and is read-only by default."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, LiteralString, TypeVar
+from typing import Any, LiteralString
 
 import psycopg
 
@@ -16,7 +14,6 @@ from health.probes.endpoints import resolve_probe_endpoint
 from inventories.fleet import Host
 
 PORT = 5432
-Connection = TypeVar("Connection")
 
 
 @dataclass(frozen=True)
@@ -79,12 +76,15 @@ def open_connection(
 ) -> Iterator[psycopg.Connection[tuple[Any, ...]]]:
     """Yield an open connection; `more` are extra libpq parameters. Raises psycopg.Error, NotReached."""
     with memory_file(keys.ca_certificate) as ca_path:
-        params = build_connection_params(login, ca_path, seconds, writes=writes) | more
+        params = build_connection_params(login, ca_path, seconds, writes=writes)
+        params.update(more)
         with log_in(login, keys, lambda password: psycopg.connect(**params, password=password)) as connection:
             yield connection
 
 
-def log_in(login: DatabaseLogin, keys: ProbeCredentials, connect: Callable[[str], Connection]) -> Connection:
+def log_in[Connection](
+    login: DatabaseLogin, keys: ProbeCredentials, connect: Callable[[str], Connection]
+) -> Connection:
     """Connect to PostgreSQL with the account's current password.
 
     During a password rotation the account has a second password, which is tried if the first is refused.

@@ -1,7 +1,5 @@
 """Resolves where a probe connects to reach a host's port: the host, its floating IP, or a local SSH forward."""
 
-from __future__ import annotations
-
 from govcloud.errors import OutsideFailed
 from govcloud.parallel import NotReached
 from inventories import connections

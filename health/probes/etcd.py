@@ -1,7 +1,5 @@
 """An etcd client for probes: reads member status, and reads and writes keys through the JSON gateway."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

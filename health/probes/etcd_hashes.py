@@ -3,8 +3,6 @@
 etcd's own HashKV is not used: the JSON gateway does not serve it, and its result depends on each member's compaction.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from functools import partial

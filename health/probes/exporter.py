@@ -1,7 +1,5 @@
 """Reads a host's node exporter metrics: clock, disks, round-trip times, backup ages, failover agent and watches."""
 
-from __future__ import annotations
-
 import math
 import re
 import time

@@ -1,7 +1,5 @@
 """Queries a DNS (GSLB) server for a name, as a client's resolver would."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Runs the commands of application probes on their hosts."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from threading import Timer

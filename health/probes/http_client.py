@@ -1,7 +1,5 @@
 """The HTTP client for probes: addresses hosts by IP, verifies TLS with the cloud's CA and times out every call."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

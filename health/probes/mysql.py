@@ -1,7 +1,5 @@
 """Asks the agent of a MySQL member for its status, and runs SQL on a MySQL service as a client."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

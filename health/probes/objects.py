@@ -1,7 +1,5 @@
 """Probes an object store: reads server status, and reads and writes objects over S3 with the operator's account."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, fields

@@ -1,7 +1,5 @@
 """Reads the status of a database server from Patroni's REST API."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any

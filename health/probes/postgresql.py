@@ -1,7 +1,5 @@
 """Reads a PostgreSQL server's durability settings, WAL archiving status and replication slots."""
 
-from __future__ import annotations
-
 import re
 import socket
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads a site's HAProxy statistics to find which servers are up in each backend."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Mapping
 from dataclasses import dataclass

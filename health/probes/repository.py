@@ -1,7 +1,5 @@
 """Reads the package index of a package repository."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Loads the HTTP requests and SQL statements that test the demo application (`kind: app`) from its YAML file."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """Turns the bytes of an application's HTTP response into text, as a browser does."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from json import detect_encoding

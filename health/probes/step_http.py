@@ -5,8 +5,6 @@ keeps the application's bytes out of its error messages. Each request has its ow
 whether the request was sent.
 """
 
-from __future__ import annotations
-
 import io
 import socket
 import ssl
@@ -100,7 +98,7 @@ def send_request(target: HttpTarget, request: HttpRequest, timeouts: RequestTime
             return _read_response(connection, request.method, deadline)
         except OSError as error:
             raise _describe_broken_connection(NoAnswer, target, error) from None
-        except (HTTPException, ValueError):
+        except HTTPException, ValueError:
             raise _incomplete_response_error() from None
 
 

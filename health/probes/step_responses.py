@@ -1,7 +1,5 @@
 """Interprets the response to a probe step: extracts values (`keep`), and recognises errors and login pages."""
 
-from __future__ import annotations
-
 import html
 import json
 import re
@@ -217,7 +215,7 @@ def _find_field(page: str, name: str) -> str:
 def _parse_json(body: str) -> JsonValue:
     try:
         document: JsonValue = json.loads(body, parse_constant=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise NoAnswer(Text("the response is not JSON", "响应不是 JSON"), code="probe-response-not-json") from None
     return document
 

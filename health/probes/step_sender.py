@@ -1,7 +1,5 @@
 """Sends one step of an application's probe to an instance: an HTTP request, SQL statement, command or cache read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from urllib.parse import urlencode
@@ -139,7 +137,7 @@ class StepSender:
         stdin = json.dumps({**request, "timeout": round(timeouts.total_s)})
         try:
             return self._run_on_host(instance.name, command, stdin, timeouts.total_s + SSH_ALLOWANCE_S)
-        except (NotReached, CommandFailed):
+        except NotReached, CommandFailed:
             raise
         except NoAnswer:  # its message may quote the command's output
             raise CommandFailed(

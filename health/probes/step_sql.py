@@ -1,7 +1,5 @@
 """Runs one SQL statement of a department's probe as the application's role, within a time and size limit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from govcloud.parallel import NotReached

@@ -1,7 +1,5 @@
 """Chooses the timeout of each probe step, and names the setting when a step exceeds it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable
 

@@ -3,8 +3,6 @@
 Kept values come from the application and are untrusted, so they are URL-quoted in paths and bound in SQL.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Runs an application's probe: checks readiness, writes a test record, reads it back and deletes it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

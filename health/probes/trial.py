@@ -1,7 +1,5 @@
 """Tries an application's probe against a URL, for `govcloud app probe`. It needs no deployed cloud."""
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

@@ -1,7 +1,5 @@
 """Writes the test records of smoke tests through an application's probe, and deletes them afterwards."""
 
-from __future__ import annotations
-
 import secrets
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The context that smoke tests share: hosts, clients, and a record of the test data to delete afterwards."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -75,7 +73,7 @@ class SmokeTestContext:
         keys.add(key)
         try:
             return submit_form(self.web, app.address, key, TEST_RECORD_LABEL, app.app.port, scan=scan)
-        except (NotReached, NotReceived):
+        except NotReached, NotReceived:
             if new:
                 keys.discard(key)
             raise

@@ -3,8 +3,6 @@
 The write is made through the `kind: app` service that uses the database, or else as the built-in SQL probe.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """Runs smoke tests in parallel, retrying each until it passes or the timeout expires."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Smoke-tests every service of a cloud after it has been configured."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any

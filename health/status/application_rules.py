@@ -4,8 +4,6 @@ No rule checks whether an application's data is protected against a site failure
 and a finding would block drills and rolling changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.parallel import Unknown

@@ -1,7 +1,5 @@
 """The status of each department's application: its instances, its databases and its protection."""
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace

@@ -1,7 +1,5 @@
 """Collects the status of a whole cloud: its sites' APIs, services, links and applications."""
 
-from __future__ import annotations
-
 import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

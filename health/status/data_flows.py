@@ -1,7 +1,5 @@
 """The health rules and `govcloud status` rows for data flows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from math import inf

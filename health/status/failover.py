@@ -1,7 +1,5 @@
 """The health rule and `govcloud status` rows for the failover agents and their automatic failovers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Health rules that apply to every host: its metrics, its clock, its systemd units and its free space."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Health rules for the WAN links between sites, as measured by the hosts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Builds the report of `govcloud status`: probes all hosts and evaluates the health rules on the results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field

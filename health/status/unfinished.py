@@ -1,7 +1,5 @@
 """Finds the operations that began to change a cloud and have not finished, for `status` and `recover` to name."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

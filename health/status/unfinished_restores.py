@@ -1,7 +1,5 @@
 """Records each restore or load while it changes live data, so that `status` and `recover` can report a killed one."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import shlex
@@ -92,7 +90,7 @@ def list_unfinished_restores(home: StateDirectory, topology: Path) -> tuple[Unfi
             facts = record["subject"], record["began"], record["controller"], command
         except FileNotFoundError:  # it has just finished
             continue
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             facts = "?", "?", "?", ""
         found.append(UnfinishedRestore(*facts, str(file)))
     return tuple(found)

@@ -1,7 +1,5 @@
 """The maintenance status of hosts: pending package updates, certificate expiry and time sources."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

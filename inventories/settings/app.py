@@ -1,7 +1,5 @@
 """Ansible variables for application hosts: their database proxies and object store endpoints, local site first."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.clusters import sql_identifier

@@ -1,7 +1,5 @@
 """Ansible variables for the hosts of a department's managed application: its program, needs and local proxy ports."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Ansible variables for pgBackRest: each database cluster backs up to two object-store hosts, one in another city."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Ansible variables for every host: identity, peers, package repositories, access groups and fence rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.fences import fence_table_name, render_fence_rules, site_networks

@@ -1,7 +1,5 @@
 """The settings and passwords of the data flow agent on the database hosts."""
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Mapping
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Ansible variables for mounting a host's data volume."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Ansible variables for the DNS (GSLB) servers, which resolve each application's name to healthy instances."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.applications import APPLICATIONS_VARIABLE

@@ -1,7 +1,5 @@
 """What other hosts' variables need from each kind of database and cache, and the modules that provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """Ansible variables for etcd: the cluster that spans the sites, those of standby databases, and their accounts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

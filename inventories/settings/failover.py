@@ -1,7 +1,5 @@
 """The variables of the failover agent and the stall watch: which database clusters each host observes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.clusters import etcd_members

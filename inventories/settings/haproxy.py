@@ -1,7 +1,5 @@
 """Ansible variables for HAProxy, which runs on each DNS host and routes to the database primary and replicas."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost

@@ -1,7 +1,5 @@
 """The settings module of each service kind."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """Ansible variables for latency measurement: every host pings one host at each other site."""
 
-from __future__ import annotations
-
 from itertools import chain
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Ansible variables for monitoring servers: Prometheus scrape and probe targets, and the receivers of alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import permutations

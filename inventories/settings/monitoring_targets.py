@@ -1,7 +1,5 @@
 """Builds the targets that Prometheus scrapes or probes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

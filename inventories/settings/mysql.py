@@ -1,7 +1,5 @@
 """Ansible variables for the members of a MySQL group: its databases, server options and backups."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.application_secrets import PROBE_SECRET_NAME

@@ -1,7 +1,5 @@
 """Ansible variables for the DNS hosts about the departments' applications: DNS records and probe settings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 from urllib.parse import quote

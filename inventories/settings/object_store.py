@@ -1,7 +1,5 @@
 """Ansible variables for object store hosts: replica placement, accounts, and the database backups they hold."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.dependencies import find_dependency, list_dependents

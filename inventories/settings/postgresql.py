@@ -1,7 +1,5 @@
 """Ansible variables for Patroni: one cluster across the active sites, and a standby cluster at each DR site."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Any

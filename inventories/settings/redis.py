@@ -1,7 +1,5 @@
 """Ansible variables for the hosts of a Redis service, and the passwords of its caches."""
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Ansible variables for package repositories, filled from the offline package bundle on the Ansible controller."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost

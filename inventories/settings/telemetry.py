@@ -1,7 +1,5 @@
 """Ansible variables for log shipping and the PostgreSQL exporter; set only if the cloud has monitoring."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.hosts import HostRegistry, PlannedHost

@@ -1,7 +1,5 @@
 """A site's network agent: keeps the edge and router namespaces in sync with Neutron for the booted servers."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

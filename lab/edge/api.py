@@ -1,7 +1,5 @@
 """Queries a site's Neutron as the administrator, reusing the token until it expires."""
 
-from __future__ import annotations
-
 import http.client
 import json
 from collections.abc import Mapping, Sequence

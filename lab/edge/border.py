@@ -1,7 +1,5 @@
 """Creates the network namespaces of a site's edge router and operator workstation, and the edge router's links."""
 
-from __future__ import annotations
-
 import json
 from ipaddress import IPv4Interface
 

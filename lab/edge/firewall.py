@@ -3,8 +3,6 @@
 The script has a bridge layer and an inet layer, because only the inet layer can track connections.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from lab.edge.snapshot import (

@@ -1,7 +1,5 @@
 """Computes a site's desired bridges, routers, routes and announced prefixes from a Neutron snapshot. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 

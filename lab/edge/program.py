@@ -1,7 +1,5 @@
 """Applies a network plan to a site's edge and router namespaces, changing only what differs."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Collection, Iterable, Mapping

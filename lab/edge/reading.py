@@ -1,7 +1,5 @@
 """Reads only the Neutron objects that booted servers need. A cloud has hundreds of ports without a booted server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any

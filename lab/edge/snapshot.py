@@ -1,7 +1,5 @@
 """A snapshot of the Neutron objects that a site's booted servers depend on."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

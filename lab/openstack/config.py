@@ -1,7 +1,5 @@
 """Renders the configuration files of a lab site's OpenStack services from its layout and declared capacity."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Mapping

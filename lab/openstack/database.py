@@ -1,7 +1,5 @@
 """Runs one MariaDB per site: cloned from a template, started in the site's namespace, queried over its socket."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Installs the software that lab sites need: MariaDB and tools from Debian, OpenStack from PyPI."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import importlib.util

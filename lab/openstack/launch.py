@@ -1,7 +1,5 @@
 """Starts the OpenStack services that are not running and waits until every site responds."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

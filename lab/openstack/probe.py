@@ -1,7 +1,5 @@
 """Plain HTTP requests to a lab site's services, to check readiness and measure response times."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json
@@ -36,7 +34,7 @@ def measure_response_time(
     try:
         connection.request("GET", "/")
         connection.getresponse().read()
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return None
     finally:
         connection.close()

@@ -1,7 +1,5 @@
 """Builds the database template: freshly migrated databases of all services, cached and cloned for every site."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

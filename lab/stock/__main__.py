@@ -1,7 +1,5 @@
 """python -m lab.stock up | down | image | run COMMAND... | shell [COMMAND...]: manage the stock OpenStack site."""
 
-from __future__ import annotations
-
 import os
 import sys
 

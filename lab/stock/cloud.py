@@ -1,7 +1,5 @@
 """API calls to the stock site: service registration, the provider network and the readiness check."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

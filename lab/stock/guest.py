@@ -1,7 +1,5 @@
 """Builds a typical cloud guest image with a kernel, a boot loader, cloud-init and SSH."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.commands import run_command

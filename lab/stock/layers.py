@@ -1,7 +1,5 @@
 """Builds and caches the stock OpenStack site's two filesystem layers: installed packages, and their configuration."""
 
-from __future__ import annotations
-
 import hashlib
 import secrets
 from collections.abc import Callable

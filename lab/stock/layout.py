@@ -3,8 +3,6 @@
 The addresses exist only in that site's own network namespaces.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The stock site's systemd-nspawn container, which runs on copy-on-write layers in its own namespaces."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The site's API and provider network links. Both end in the operator's namespace, never in the host's."""
 
-from __future__ import annotations
-
 from ipaddress import ip_network
 
 from lab.commands import run_command

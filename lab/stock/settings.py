@@ -1,7 +1,5 @@
 """The settings from the OpenStack install guide: one file per project, read after Debian's unmodified files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.openstack.config import Sections, render_ini

@@ -1,7 +1,5 @@
 """Starts and stops the stock (unmodified) OpenStack test site, reusing cached filesystem layers."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

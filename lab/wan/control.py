@@ -1,7 +1,5 @@
 """Starts the processes that emulate WAN links, configures them and queries their status."""
 
-from __future__ import annotations
-
 import json
 import socket
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """The model of injected network faults, and their effect on the state of each WAN link."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass

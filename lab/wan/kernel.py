@@ -1,7 +1,5 @@
 """Reads the lab's routes from the kernel routing tables and applies only the differences."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Collection, Iterable

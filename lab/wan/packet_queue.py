@@ -1,7 +1,5 @@
 """One direction of an emulated link: a FIFO queue that applies bandwidth, latency and loss."""
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reconciles a lab's links, packet filters and routes with its faults and announced prefixes. Idempotent."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Reports the state (up, slow, cut or down) and traffic of every WAN link in a lab."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path

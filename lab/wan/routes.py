@@ -1,7 +1,5 @@
 """Computes the routes of every site's edge router from the links that are up. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """The process that emulates one WAN link: forwards packets between two sites with added latency and loss."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """TUN devices with segmentation offload: the kernel passes large packets and splits them only on leaving the host."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import struct

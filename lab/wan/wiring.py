@@ -1,7 +1,5 @@
 """The network layout of one lab: its sites' edge routers and WAN links, in one file that the lab's processes share."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Runs an operator's actions on data flows and waves, with the journal, approvals and reports that restores use."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Lists the resources of all projects at a site. It has only a login and an OpenStackReader, which sends only GETs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

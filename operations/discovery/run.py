@@ -1,7 +1,5 @@
 """Reads the sites, compares them with the estate file, and adds the new servers to the topology."""
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
@@ -160,7 +158,8 @@ def _compare(site: str, before: SiteEstate, after: SiteEstate) -> Iterator[Estat
             continue
         old, new = getattr(before, listing), getattr(after, listing)
         for key in sorted(key for key in old.keys() | new.keys() if old.get(key) != new.get(key)):
-            was, now = (side[key].model_dump(mode="json") if key in side else {} for side in (old, new))
+            was = old[key].model_dump(mode="json") if key in old else {}
+            now = new[key].model_dump(mode="json") if key in new else {}
             fields = {name: (was[name], now[name]) for name in was if now and was[name] != now[name]}
             shown = now or was
             name = shown.get("name") or shown.get("cidr") or " ".join(shown.get("addresses", ()))

@@ -1,7 +1,5 @@
 """Creates the CA, certificates and passwords for one test failover. Production accepts none of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """What a test failover needs from each kind of database and cache, and the modules that provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Protocol
 

@@ -1,13 +1,10 @@
 """SSH access to the servers of a test failover, through the test network's jump host (the access server)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Event
-from typing import TypeVar
 
 from govcloud.parallel import BackgroundCalls
 from inventories.ansible import SshTarget, list_login_settings
@@ -24,7 +21,6 @@ from playbooks.controller.connections import HostConnections
 from playbooks.controller.readiness import check_readiness
 from stacks.isolated_network.build import BuiltNetwork
 
-T = TypeVar("T")
 KEY_FILE, KNOWN_HOSTS_FILE, CONFIG_FILE = "test.key", "test_known_hosts", "test_ssh_config"
 
 
@@ -37,7 +33,7 @@ class IsolatedHosts:
     folder: Path
 
 
-def call_concurrently(calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
+def call_concurrently[T](calls: Mapping[str, Callable[[], T]]) -> dict[str, T]:
     """Run calls concurrently and return their results by name, or raise the first error.
 
     Unlike a thread pool, this lets Ctrl-C end the wait immediately.

@@ -3,8 +3,6 @@
 There is one access folder for each application, and one for operators.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Verifies that a test network cannot reach production, before any department's data or program is copied into it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial

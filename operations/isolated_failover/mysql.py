@@ -1,7 +1,5 @@
 """Copies the applications' MySQL databases into the test network, from the DR member or from a restored backup."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack

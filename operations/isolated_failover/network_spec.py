@@ -1,7 +1,5 @@
 """Turns the plan of a test failover into OpenStack resources, with the images and flavors that the DR site has."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import replace

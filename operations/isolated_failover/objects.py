@@ -1,7 +1,5 @@
 """Copies the applications' buckets and folders from the DR site's object store replica into the test network."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

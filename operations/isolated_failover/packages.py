@@ -1,7 +1,5 @@
 """Gives each test server its certificates and a local package repository with only what that server installs."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The phases of a test failover: build the network, verify isolation, install, copy data, and probe applications."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass

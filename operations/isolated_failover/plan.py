@@ -1,7 +1,5 @@
 """The plan of a test failover: its site, subnet, test servers and the traffic between them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from ipaddress import IPv4Network

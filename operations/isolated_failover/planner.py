@@ -1,7 +1,5 @@
 """Plans a test failover: the applications, the DR site, the hosts that supply data, and the test servers. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from ipaddress import IPv4Network
 

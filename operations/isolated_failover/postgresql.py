@@ -1,7 +1,5 @@
 """Copies PostgreSQL databases into the test network, from the DR replica or from a restored backup."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager

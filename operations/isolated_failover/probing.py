@@ -1,7 +1,5 @@
 """Runs an application's own probe against its test instance."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Says why a test failover cannot copy its data from a production service."""
 
-from __future__ import annotations
-
 from govcloud.errors import GateRefused
 from govcloud.text import Text
 from operations.isolated_failover.plan import PlannedTestServer

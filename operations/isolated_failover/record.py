@@ -1,7 +1,5 @@
 """Writes the journal and report of a test failover. Each update of the report is also appended to the journal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime

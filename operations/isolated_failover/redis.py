@@ -1,7 +1,5 @@
 """Gives a tested application empty caches on its own test server, as it would find them after a takeover."""
 
-from __future__ import annotations
-
 from operations.isolated_failover.plan import PlannedTestServer
 from operations.isolated_failover.roles import RoleRunner, build_application_variables
 from topology.derived.applications import ResolvedNeed

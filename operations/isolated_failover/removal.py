@@ -1,7 +1,5 @@
 """Deletes the resources of leftover test failovers and closes their records. It works from any controller."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Runs the production Ansible roles on the test servers, with variables that refer only to the test network."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Mapping

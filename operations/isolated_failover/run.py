@@ -1,7 +1,5 @@
 """Runs an isolated test failover: checks preconditions, runs the phases, and cleans up even after a failure."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

@@ -1,7 +1,5 @@
 """Moves data into the test network through the controller, so that no test server ever connects to production."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 import time

@@ -3,8 +3,6 @@
 Only the agents of `failover: fast` keep a record. A failover by lease expiry or election must be seen in probes.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The past runs of a cloud with their reports, and when each application was last rehearsed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Follows the journals of drills and recoveries: this machine's on disk, and those of other machines in etcd."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Observes one cloud continuously. Each source has its own thread, so one that hangs does not delay the others."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

@@ -1,7 +1,5 @@
 """Remembers since when each database and application has not been seen serving its clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from typing import NamedTuple

@@ -1,20 +1,15 @@
 """Repeats a reading in the background, and keeps its newest result with its age."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable
 from threading import Event, Thread
-from typing import Generic, TypeVar
 
 from govcloud.parallel import describe_exception
 from govcloud.text import Text
 
-Value = TypeVar("Value")
 
-
-class Poller(Generic[Value]):
+class Poller[Value]:
     """Calls `read` every `interval_s`, or as soon as the last call has ended.
 
     A call that fails, or returns None because it has nothing to read yet, leaves the last value to grow older.

@@ -1,7 +1,5 @@
 """The progress of the current drill or recovery, with what its test clients have seen so far."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime

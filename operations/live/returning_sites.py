@@ -1,7 +1,5 @@
 """Notices when a site answers again, because the slower polls then still report it as lost."""
 
-from __future__ import annotations
-
 import time
 
 from govcloud.parallel import Unknown

@@ -1,7 +1,5 @@
 """Keeps the warnings about saved writes that nobody has reviewed, also while the host that has them is unreachable."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

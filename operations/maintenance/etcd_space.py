@@ -1,7 +1,5 @@
 """Recovers an etcd cluster from a NOSPACE alarm: compacts it, defragments each member and disarms the alarm."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Predicts, for `govcloud plan`, how a deployment would affect running hosts: restarts, patches and reboots."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ At most one of the two databases accepts the application's connections at any ti
 state, so an interrupted run can simply be repeated or cancelled.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

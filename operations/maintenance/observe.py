@@ -1,7 +1,5 @@
 """Probes the hosts that a deployment has already configured. New servers are left out, because they run no service."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

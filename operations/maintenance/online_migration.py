@@ -1,7 +1,5 @@
 """Runs `govcloud migrate` by logical replication, for a database that a wave moves between two services."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from math import inf
 

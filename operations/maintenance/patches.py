@@ -1,7 +1,5 @@
 """Upgrades running hosts to the package versions from `govcloud bundle`, and rolls back a host that then fails."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Rebuilds hosts from their declared image, one at a time, keeping their addresses and volumes."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Collection, Iterator

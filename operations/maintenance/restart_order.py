@@ -1,7 +1,5 @@
 """Orders a rolling restart: replicas first, the leader last, and each server only while its service is healthy."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager

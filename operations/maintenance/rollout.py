@@ -1,7 +1,5 @@
 """Applies a change to hosts one at a time while their service is healthy; stops at the first host that fails."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Moves a database's primary off a server that is about to be restarted or deleted."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import Any

@@ -3,8 +3,6 @@
 It is a test failover like that of managed applications, with the same lease, record and removal.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Brings an application's servers back from their copies: existing ones as successors, and declared ones in place."""
 
-from __future__ import annotations
-
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Sequence

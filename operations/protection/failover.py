@@ -3,8 +3,6 @@
 Every step can be repeated, and the plan that is made after a kill continues from what the sites show.
 """
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -14,7 +12,7 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from threading import Semaphore
-from typing import Any, TypeVar
+from typing import Any
 
 from dr_drills.drills.attestation import describe_witnesses, verify_attestations
 from dr_drills.evidence.approvals import approval as approvals
@@ -44,7 +42,6 @@ PARALLEL = 8
 LEASE_WAIT_S, BUSY_WAIT_S, POLL_S = 10.0, 6 * 3600.0, 1.0
 """A failover hardly waits for a scheduled copy to end. A planned move or a failback waits as long as one can take."""
 ShowProgress = Callable[[ProtectedServer, Progress], None]
-Item = TypeVar("Item")
 
 
 @dataclass(frozen=True)
@@ -86,7 +83,7 @@ class Signatures:
     witnesses: list[dict[str, str]]
 
 
-def run_each(work: Callable[[Item], object], items: Iterable[Item]) -> None:
+def run_each[Item](work: Callable[[Item], object], items: Iterable[Item]) -> None:
     """Work on all items, several at a time. One failure does not keep the others from finishing, and is raised then."""
     slots = Semaphore(PARALLEL)
 

@@ -3,8 +3,6 @@
 They are evidence. A command resumes from what the sites show, so it needs no journal of another machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Observes the protected servers at their sites, and plans their failover. It changes nothing."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the recovery points, snapshots and movers of what the topology no longer protects."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass

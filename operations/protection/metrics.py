@@ -3,8 +3,6 @@
 They get times, not ages or verdicts, so that they also alert when nothing publishes any more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

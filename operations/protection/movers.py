@@ -4,8 +4,6 @@ A guest controls what is on its disks, so a mover serves only one department, ha
 connect only to the department's other movers. It keeps no state, and is replaced whenever it is not as it should be.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

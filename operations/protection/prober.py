@@ -3,8 +3,6 @@
 A mover is never used for this, because it holds the warm volumes and a guest may be compromised.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

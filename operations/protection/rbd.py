@@ -1,7 +1,5 @@
 """Reads what changed between two Cinder snapshots from Ceph, with the `rbd` program and a read-only key."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Makes one recovery point of one server: snapshot, copy what changed into the warm volumes, snapshot those."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Runs the copies and verifications of many servers, a limited number at a time."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

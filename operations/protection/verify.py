@@ -1,7 +1,5 @@
 """Reads a recovery point back from its snapshots, and compares its hashes with those of the source."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Readiness checks of what a recovery needs to start: the state, the secrets, the approvers, SSH and Nova."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 from collections.abc import Iterator

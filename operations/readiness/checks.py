@@ -1,7 +1,5 @@
 """The table of checks behind `status --readiness`, and their report."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Readiness checks of the data: its replicas and backups at the DR site, restore tests, and room to save writes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 

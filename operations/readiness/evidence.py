@@ -1,7 +1,5 @@
 """Collects what the readiness checks judge, with this machine's own access and without changing the cloud."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from contextlib import suppress

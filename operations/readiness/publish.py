@@ -1,7 +1,5 @@
 """Publishes the result of a scheduled readiness check to the monitoring servers, which raise its alerts."""
 
-from __future__ import annotations
-
 import re
 import socket
 from functools import partial

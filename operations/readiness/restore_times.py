@@ -1,7 +1,5 @@
 """Predicts how long each application's restore would take, from the last restore test of its database services."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple
@@ -80,4 +78,5 @@ def _predict_database(copies: Sequence[Mapping[str, Any]], database: str) -> Dur
             compared.append(copy["seconds"] + (0 if start is copy else start["seconds"]))
             if (seconds := copy.get("estimated_load_seconds" if is_sample else "load_seconds")) is not None:
                 loaded.append((seconds, is_sample))
-    return max(compared, default=None), *max(loaded, default=(None, False))
+    load_seconds, is_sample = max(loaded) if loaded else (None, False)
+    return max(compared, default=None), load_seconds, is_sample

@@ -1,7 +1,5 @@
 """Readiness checks of the routine that keeps a cloud recoverable: timers, drills and alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Restores an application's databases, buckets and folders to the same moment, or only one path."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import ExitStack

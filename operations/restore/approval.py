@@ -1,7 +1,5 @@
 """Requires a second person's approval before live data is replaced."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reads the one dump in a file, which may be compressed or an archive. Formats are recognised by their content."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """Formats the reasons why a dump cannot be loaded, for every database engine."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Loads a dump into an application's database, after trying it apart from the live data."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack

@@ -1,7 +1,5 @@
 """What a restore needs from each kind of service, and the modules that provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Runs the restore of a bucket or folder on a server of its object store, and continues on another after a failure."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime
 

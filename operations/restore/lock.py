@@ -1,7 +1,5 @@
 """The lock that lets one restore of a service run at a time. A restore test gives it up for a real restore."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

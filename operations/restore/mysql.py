@@ -1,7 +1,5 @@
 """Restores of a MySQL service, and the loading of a dump. The primary's host does the work in a temporary server."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterable, Sequence

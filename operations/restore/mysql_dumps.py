@@ -1,7 +1,5 @@
 """The texts for what a MySQL host reports about a dump: its findings, and its obstacles with their remedies."""
 
-from __future__ import annotations
-
 import json
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Plans a restore: chooses the backup, compares restored and live tables, and lists what --put-back would change."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 A plan has nothing that changes with the live data, such as a row count, because that would void its approval.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Restores of a PostgreSQL service. A backup repository's host does the work in a temporary instance."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
@@ -193,7 +191,7 @@ def _put_back(
         report.save()
         try:
             entry.kept = copy_to_primary(service, scratch, primary, request, before_swap)
-        except (OutsideFailed, GateRefused, KeyboardInterrupt):
+        except OutsideFailed, GateRefused, KeyboardInterrupt:
             entry.state = "not-done"
             raise
         entry.state = "done"

@@ -1,7 +1,5 @@
 """Loads a pg_dump file. One call on the primary tries it in a staging database, and then waits for the decision."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack

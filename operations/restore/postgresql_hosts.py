@@ -1,7 +1,5 @@
 """Finds the primary of a PostgreSQL service, and its backups on the repository hosts."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from govcloud.errors import GateRefused, InputInvalid, OutsideFailed

@@ -1,7 +1,5 @@
 """Compares a restored PostgreSQL database or table with the live one, and plans its put-back."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from posixpath import dirname

@@ -4,8 +4,6 @@ The backup is restored next to the existing data on one active-site host before 
 kept. An interrupted run can be repeated: if the new primary is already running, only the replicas are started.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterable, Mapping
@@ -14,7 +12,6 @@ from datetime import UTC, datetime
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import TypeVar
 
 from dr_drills.failover.actions.route import build_route_command
 from dr_drills.failover.actions.servers import START_SCRIPT, STOP_SCRIPT, STOP_SECONDS
@@ -58,7 +55,6 @@ SPARE_BYTES = 1 << 30
 RESTORING, COPYING = Text("restoring", "正在恢复"), Text("copying from the primary", "正在从主库复制")
 UNPACK_SECONDS = 14 * 86400.0
 """Practically unlimited, because the host ends a restore that stalls."""
-Result = TypeVar("Result")
 COMMAND = "govcloud restore --rebuild"
 
 
@@ -304,7 +300,7 @@ def _list_hosts(service: RestoreService) -> list[str]:
     return sorted(names, key=lambda name: service.deployed.fleet.get_host(name).patroni.is_dr_standby)
 
 
-def _call_on_all_hosts(
+def _call_on_all_hosts[Result](
     hosts: Iterable[str], do: Callable[[str], Result], failure: type[GateRefused | OutsideFailed] = OutsideFailed
 ) -> dict[str, Result]:
     """Call `do` for all hosts in parallel and return the results. Raises `failure` if any call fails."""

@@ -3,8 +3,6 @@
 govcloud keeps renewing a lease on the instance; the host removes the instance when the lease expires.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

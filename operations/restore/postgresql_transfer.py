@@ -1,7 +1,5 @@
 """Moves a PostgreSQL dump to a primary without storing it. The load commits only if the dump is complete."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

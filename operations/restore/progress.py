@@ -1,7 +1,5 @@
 """Prints progress lines while a restore program runs on a host. That program stops by itself if it stalls."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress

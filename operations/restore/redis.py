@@ -1,7 +1,5 @@
 """What a restore does to a Redis cache, which has no backup."""
 
-from __future__ import annotations
-
 from govcloud.errors import GovcloudError
 from govcloud.text import Text
 from operations.restore.service import RestoreService

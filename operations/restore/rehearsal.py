@@ -1,7 +1,5 @@
 """The restore test: it proves that a service's databases, and the files of their applications, can be restored."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from dr_drills.drills.publish import publish_metrics

@@ -1,7 +1,5 @@
 """Writes the journal and report of each restore and rehearsal to the state directory, whatever its outcome."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator, Mapping

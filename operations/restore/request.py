@@ -1,7 +1,5 @@
 """What a restore is asked for, and what each database engine answers after comparing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime

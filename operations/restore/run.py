@@ -1,7 +1,5 @@
 """Point-in-time restore into a temporary instance, whose data is compared with the live data and can replace it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 

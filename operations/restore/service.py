@@ -1,7 +1,5 @@
 """What a restore, a load or a migration works on: a database service or an application of a deployed cloud."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Parses the target time of a point-in-time recovery (PITR). The time zone must be explicit."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
@@ -34,7 +32,7 @@ def parse_target_time(text: str, now: datetime) -> datetime:
     try:
         parsed = _parse_time(" ".join(unicodedata.normalize("NFKC", text).split()), now)
         utc = parsed.astimezone(UTC)
-    except (ValueError, KeyError, OverflowError, OSError):
+    except ValueError, KeyError, OverflowError, OSError:
         raise _build_usage_error(
             text, Text("not a valid time with a known time zone", "不是带有效时区的时间")
         ) from None

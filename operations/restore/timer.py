@@ -1,7 +1,5 @@
 """Generates the systemd service and timer units for scheduled restore rehearsals."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from dr_drills.drills.timers import UnitEnvironment, render_service_unit, render_timer_unit

@@ -3,8 +3,6 @@
 Refusing writes at the servers would not be enough: a request could change a row before the swap and its file after it.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Compares which tenants can reach each other with what the topology declares."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass

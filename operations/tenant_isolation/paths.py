@@ -1,7 +1,5 @@
 """Chooses the network paths between tenants that an isolation check probes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice

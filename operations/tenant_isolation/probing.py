@@ -1,7 +1,5 @@
 """Logs in to the departments' servers, and tries TCP connections from there."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -85,5 +83,5 @@ def _probe_from(
         return dict(zip(paths, map(bool, answers), strict=True))
     except GovcloudError as error:
         return error.what
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return Text("the probe's output is unreadable", "无法解读探测程序的输出")

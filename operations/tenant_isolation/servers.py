@@ -1,7 +1,5 @@
 """Lists the departments' servers with the ingress rules that the topology declares, and those that Neutron has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network

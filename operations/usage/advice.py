@@ -1,7 +1,5 @@
 """Finds the applications and services whose servers are larger than their measured peak load needs."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

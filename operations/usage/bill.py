@@ -1,7 +1,5 @@
 """Prices the recorded usage of a month or a year, and compares it with budgets and baselines."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence

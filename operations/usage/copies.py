@@ -3,8 +3,6 @@
 Each file has copies of its own, named `usage/CLOUD/FILE_ID-TIME`. No machine replaces another's, so no lock is needed.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 import time

@@ -6,8 +6,6 @@ database or S3 account. A meter is a billed quantity, such as `vcpu_hour`.
 Times are Unix seconds. Amounts are keyed by meter: MiB for memory and storage, and a count for vCPUs and floating IPs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple

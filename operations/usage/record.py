@@ -3,8 +3,6 @@
 Nothing here may call `try_pull_state`, as the inventory's loaders do, because it takes the cloud's lock.
 """
 
-from __future__ import annotations
-
 import hmac
 import time
 from base64 import b64encode
@@ -16,7 +14,6 @@ from functools import partial
 from importlib import import_module
 from ipaddress import IPv4Address
 from pathlib import Path
-from typing import TypeVar
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree as ET
 
@@ -53,7 +50,6 @@ _SITE_SOURCES = {
     "volumes": SiteUsageReader.read_volumes,
     "addresses": SiteUsageReader.read_addresses,
 }
-_Result = TypeVar("_Result")
 SourceResults = dict[str, UsageReading | Unknown]
 PAGE_SIZE = 1000
 
@@ -106,7 +102,7 @@ def _require_later_time(store: UsageStore, at: int, path: Path) -> None:
         raise OutsideFailed(what, code="usage-clock-wrong", where=str(path), fix=fix)
 
 
-def _call_site(site: str, call: Callable[[], _Result]) -> _Result:
+def _call_site[Result](site: str, call: Callable[[], Result]) -> Result:
     """Call a site's OpenStack API, and raise its failure as a GovcloudError."""
     result = call_catching_errors(site, call)
     if isinstance(result, GovcloudError):

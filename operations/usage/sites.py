@@ -1,7 +1,5 @@
 """Reads the servers, volumes and floating IPs in the departments' projects from one site's OpenStack."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 It is outside the cloud's state directory, so recording needs no lock. `copies` keeps it in the state backend too.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

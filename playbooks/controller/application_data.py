@@ -4,8 +4,6 @@ An application that is renamed without `renamed_from` gets new storage names and
 must therefore either declare the rename or pass `--retire-data`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator
 from dataclasses import asdict, dataclass, replace

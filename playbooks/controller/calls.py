@@ -4,8 +4,6 @@ A call ends in one of three ways: with its reply, with CallFailed if the host re
 the connection ended, hung or carried something unreadable. After NoAnswer, what the call has done is unknown.
 """
 
-from __future__ import annotations
-
 import base64
 import io
 import json
@@ -20,7 +18,7 @@ from pathlib import Path
 from queue import Empty, Queue
 from subprocess import PIPE, Popen, TimeoutExpired
 from threading import Event, Lock, Thread
-from typing import IO, Any, Generic, TypeVar, get_args, get_origin
+from typing import IO, Any, Final, get_args, get_origin
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -36,8 +34,6 @@ SSH_FAILED = 255
 MAX_MESSAGE_BYTES = 64 << 20
 """Longer messages are not read, so that a department's host cannot exhaust the controller's memory."""
 CHUNK_BYTES, QUEUED_CHUNKS = 1 << 18, 16
-Request = TypeVar("Request", bound=Call[Any])
-Request_co = TypeVar("Request_co", bound=Call[Any], covariant=True)
 ProgressCallback = Callable[[Progress], None]
 Message = tuple[str, Any]
 
@@ -111,7 +107,7 @@ def _read_messages(stream: IO[bytes]) -> Iterator[Message]:
             kind, value = next(iter(json.loads(line).items()), ("pulse", 0))
             if kind == "data" and not 0 <= value <= MAX_MESSAGE_BYTES:
                 break
-        except (ValueError, AttributeError, TypeError, RecursionError):
+        except ValueError, AttributeError, TypeError, RecursionError:
             if has_begun:
                 break
             continue
@@ -141,13 +137,14 @@ def _decode(host: str, call: Call[Any], expected: str, message: Message) -> Any:
     raise NoAnswer(Text(f"{host}: the reply is unreadable", f"{host}：应答无法解读"), code="host-reply-unreadable")
 
 
-class RunningCall(Generic[Request_co]):
+class RunningCall[Request: Call[Any]]:
     """A call that has a connection of its own. It has no deadline, because the host ends work that stalls."""
 
     def __init__(
-        self, host: str, call: Request_co, process: Popen[bytes], errors: IO[bytes], show: ProgressCallback | None
+        self, host: str, call: Request, process: Popen[bytes], errors: IO[bytes], show: ProgressCallback | None
     ) -> None:
-        self.host, self.call, self.process, self._errors, self._show = host, call, process, errors, show
+        self.call: Final = call
+        self.host, self.process, self._errors, self._show = host, process, errors, show
         self._received: Queue[Message] = Queue(QUEUED_CHUNKS)
         self._stopped, self._writing = Event(), Lock()
         self._heard_at = time.monotonic()
@@ -259,7 +256,7 @@ class RunningCall(Generic[Request_co]):
 
 
 @contextmanager
-def start_call(
+def start_call[Request: Call[Any]](
     host: str, argv: Sequence[str], call: Request, order: bytes, show: ProgressCallback | None, chunks: Iterable[bytes]
 ) -> Iterator[RunningCall[Request]]:
     """Run a call through the command `argv`, for at most as long as the block."""

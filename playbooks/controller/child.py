@@ -1,7 +1,5 @@
 """The child process that runs Ansible: reads a job from stdin, writes events to stdout, exits with its parent."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """Configures a cloud's hosts: selects them, prepares secrets, checks SSH, runs Ansible, and records the results."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Records which hosts are configured and from which inputs, so that unchanged hosts can be skipped."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
@@ -55,7 +53,7 @@ class ConfiguredHosts:
         try:
             rows = json.loads(self.path.read_text(encoding="utf-8"))
             entries = [HostConfigRecord(**{**row, "standing": HostConfigStatus(row["standing"])}) for row in rows]
-        except (OSError, ValueError, TypeError, KeyError):
+        except OSError, ValueError, TypeError, KeyError:
             return {}
         return {entry.host: entry for entry in entries}
 

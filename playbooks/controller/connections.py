@@ -1,7 +1,5 @@
 """The SSH connections to a cloud's hosts. Commands and short calls share one for each host; a long call has its own."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time
@@ -24,7 +22,6 @@ from inventories.loading import LoadedInventory
 from playbooks.controller.calls import (
     MAX_MESSAGE_BYTES,
     ProgressCallback,
-    Request,
     RunningCall,
     build_call_command,
     build_closed_error,
@@ -217,7 +214,7 @@ class HostConnections:
             raise NoAnswer(Text(error.say("en"), error.say("zh")), code=error.code) from error
         return decode_reply(host, call, output)
 
-    def start(
+    def start[Request: Call[Any]](
         self, host: str, call: Request, show: ProgressCallback | None = None, chunks: Iterable[bytes] = ()
     ) -> AbstractContextManager[RunningCall[Request]]:
         """Start a long call with `chunks` as its input. It is interrupted when the block or this process ends."""

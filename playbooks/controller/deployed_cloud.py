@@ -1,7 +1,5 @@
 """The one way into a deployed cloud: a command opens it once, and passes it to everything that it calls."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection
 from dataclasses import dataclass

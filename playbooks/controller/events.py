@@ -1,7 +1,5 @@
 """Typed events of an Ansible run: translated from ansible-runner's events and sent to the parent as JSON lines."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

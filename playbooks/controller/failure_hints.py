@@ -1,7 +1,5 @@
 """Suggests a fix for a host that failed to configure, by matching patterns in the failure message."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

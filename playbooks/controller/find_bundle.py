@@ -1,7 +1,5 @@
 """Locates a cloud's offline package bundle on this machine, and records the packages installed on its hosts."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Collects the SSH host keys of new servers and checks which hosts accept an SSH login."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor

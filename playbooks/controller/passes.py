@@ -1,7 +1,5 @@
 """Arranges the plays in stages and runs them, continues after a host's failure, and records each completed host."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Reads the plays of site.yml in order, with the groups that each targets and a hash of its sources."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence

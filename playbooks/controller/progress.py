@@ -1,7 +1,5 @@
 """Tracks the progress of an Ansible run per play and per host, for display."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from threading import Lock

@@ -1,7 +1,5 @@
 """Checks each host before it is configured: SSH login, free disk space and clock skew."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

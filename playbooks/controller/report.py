@@ -1,7 +1,5 @@
 """The report of a configuration run: results per host and per play, and the exit code."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

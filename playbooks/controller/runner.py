@@ -1,7 +1,5 @@
 """Runs playbooks in a child process with an allow-listed environment and temporary in-memory files."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -1,7 +1,5 @@
 """Selects the hosts to configure: those that match `--limit` and whose settings, secrets or packages changed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads one entry from clouds.yaml and secure.yaml, and converts its values to the types that openstacksdk expects."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field

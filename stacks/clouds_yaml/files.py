@@ -4,8 +4,6 @@ openstacksdk skips a file that it cannot read and uses the next one, which may d
 entry names. Its messages also quote the faulty line, which is usually the password. So the files are read here.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator
@@ -134,6 +132,7 @@ def _require_decoded_values(text: str) -> None:
     """Refuse a file with undecodable bytes, such as GBK, unless everything outside its comments is ASCII."""
     for token in yaml.scan(text, yaml.SafeLoader) if "\ufffd" in text else ():
         if isinstance(token, yaml.ScalarToken) and not token.value.isascii():
+            assert isinstance(token.start_mark, yaml.Mark)
             raise yaml.MarkedYAMLError(problem="undecodable value", problem_mark=token.start_mark)
 
 

@@ -1,7 +1,5 @@
 """Turns a clouds.yaml entry into openstacksdk's configuration object, and checks that a login with it is possible."""
 
-from __future__ import annotations
-
 import copy
 import ssl
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Rebuilds a stack's lost state from the OpenStack objects that exist. The next deploy creates missing objects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stacks.engine.deployment import Resource, utc_timestamp

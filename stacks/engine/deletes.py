@@ -1,7 +1,5 @@
 """Deletes OpenStack objects in parallel, dependents first. Protected objects and unapproved data loss are refused."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 The format is used for state snapshots (checkpoints) and to move a stack between the embedded engine and the Pulumi CLI.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime

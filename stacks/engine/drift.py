@@ -1,7 +1,5 @@
 """Detects drift between cloud objects and a stack's state, and refreshes the state to match them."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Progress events and the final result of an engine run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum

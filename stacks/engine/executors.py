@@ -3,8 +3,6 @@
 Each real change is written to the stack's journal before the OpenStack API is called.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -238,7 +236,7 @@ class ApplyExecutor:
             return str(err)
         try:
             others = self._recovery.find_unmanaged(resource)
-        except (ResponseLost, ApiRejected):
+        except ResponseLost, ApiRejected:
             return str(err)
         if len(others) != 1:
             return str(err)

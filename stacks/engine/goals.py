@@ -1,7 +1,5 @@
 """The desired state ("goal") of one resource, read from the Pulumi SDK's RegisterResource request."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Concurrent writers share one fsync. The journal stays readable after a partial write or a full disk.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,10 +1,8 @@
 """In-process implementation of Pulumi's resource monitor and engine services."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import engine_pb2, resource_pb2
@@ -24,7 +22,6 @@ from stacks.engine.steps import ResourceStep, StepContext, apply_replace_on_chan
 from stacks.engine.structs import from_struct, to_struct
 from stacks.engine.values import UNKNOWN, escape_unknowns, has_secret, has_unknown, mark_secret_outputs, without_unknown
 
-Response = TypeVar("Response")
 _FEATURES = (
     resource_pb2.RESOURCE_MONITOR_FEATURE_SECRETS,
     resource_pb2.RESOURCE_MONITOR_FEATURE_RESOURCE_REFERENCES,
@@ -152,7 +149,9 @@ class ResourceMonitor:
     def _urn(self, parent: str, type_: str, name: str) -> str:
         return urns.make_urn(self._record.state.name, self._record.request.project, parent, type_, name)
 
-    def _run_recording_errors(self, change: ResourceChange, act: Callable[[], Response], failed: Response) -> Response:
+    def _run_recording_errors[Response](
+        self, change: ResourceChange, act: Callable[[], Response], failed: Response
+    ) -> Response:
         record = self._record
         try:
             return act()

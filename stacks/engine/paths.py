@@ -1,7 +1,5 @@
 """Property paths such as `metadata.tier` or `rules[0]["name"]`, as used in ignore_changes and replace_on_changes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,14 +1,10 @@
 """The interface between govcloud's embedded (in-process) Pulumi engine and a resource provider."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from govcloud.errors import GovcloudError
-
-Result = TypeVar("Result")
 
 UNUSABLE_KEY = "__broken"
 """The output key that marks an object left unusable by an interrupted create.
@@ -82,7 +78,7 @@ def find_user_error(error: BaseException | None) -> GovcloudError | None:
     return None
 
 
-def retry_if_lost(call: Callable[[], Result]) -> Result:
+def retry_if_lost[Result](call: Callable[[], Result]) -> Result:
     """Run an idempotent call and retry it once if the response is lost.
 
     Raises ApiRejected or ResponseLost. A rejected retry raises ResponseLost, because the first attempt may have worked.

@@ -1,11 +1,9 @@
 """Tracks the Pulumi providers that a stack uses, and wraps calls to them to handle secrets and timeouts."""
 
-from __future__ import annotations
-
 import threading
 import uuid
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from stacks.engine.deployment import Resource, utc_timestamp
 from stacks.engine.events import Op, ResourceChange
@@ -24,7 +22,6 @@ from stacks.engine.record import ResourceError, RunRecord
 from stacks.engine.urns import PROVIDER_PREFIX, make_urn, package_of, provider_urn
 from stacks.engine.values import UNKNOWN, has_secret, has_unknown, mark_secret, reveal_secrets
 
-T = TypeVar("T")
 _INTERNAL = "__internal"
 
 
@@ -93,11 +90,11 @@ class ProviderConnection:
         own: float | None = (resource.get("customTimeouts") or {}).get(op)
         return own or self._record.request.budgets(resource["type"], op)
 
-    def _call_provider(self, call: Callable[[], T]) -> T:
+    def _call_provider[T](self, call: Callable[[], T]) -> T:
         self._record.count_call()
         try:
             return call()
-        except (ApiRejected, ResponseLost, Unsupported):
+        except ApiRejected, ResponseLost, Unsupported:
             raise
         except Exception as err:  # a provider bug leaves the outcome unknown, just like a lost connection
             raise ResponseLost(f"{type(err).__name__}: {err}") from err

@@ -1,7 +1,5 @@
 """Tracks one engine run on a stack: registered resources, changes, failures, and whether new operations may start."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Collection, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Crash recovery: completes or discards operations that were started but have no recorded result."""
 
-from __future__ import annotations
-
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The parameters of one operation of the embedded Pulumi engine on one stack."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Entry point of the embedded engine: runs one operation on one stack."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Runs the Pulumi SDK in-process and patches its slow code paths."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gc
@@ -71,7 +69,7 @@ _loading = threading.Lock()
 
 
 def _load_lazy_modules() -> None:
-    """Load all lazily imported modules now. Before Python 3.12, another thread could see one partly initialized."""
+    """Load the SDK's lazy modules now. Its own loader has no lock, so a thread could see one partly initialized."""
     with _loading:
         for module in list(sys.modules.values()):
             if type(module).__name__ == "_LazyModule":

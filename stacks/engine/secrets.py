@@ -1,7 +1,5 @@
 """Pulumi's passphrase secrets provider (PBKDF2-SHA256, AES-256-GCM), compatible with the Pulumi CLI."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

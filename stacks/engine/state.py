@@ -1,7 +1,5 @@
 """The on-disk state of one stack: a snapshot (checkpoint) in Pulumi's format and a journal of later changes."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Decides whether to create, update, replace or keep a resource, from its stored and desired state. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any

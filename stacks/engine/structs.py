@@ -1,7 +1,5 @@
 """Converts property values to and from protobuf's Struct. Only a run of the engine needs this, and protobuf with it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

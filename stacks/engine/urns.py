@@ -1,7 +1,5 @@
 """Names of resources: URNs, provider references, aliases."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

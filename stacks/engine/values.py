@@ -1,7 +1,5 @@
 """Property values that are secret or still unknown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

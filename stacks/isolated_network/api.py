@@ -1,7 +1,5 @@
 """Manages resources that are in no stack at one site, as the account and in the project of its clouds.yaml entry."""
 
-from __future__ import annotations
-
 from typing import Any, Protocol
 
 from govcloud.errors import GovcloudError

@@ -1,7 +1,5 @@
 """Verifies, by reading its settings back from Neutron, that a test failover's network is really isolated."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from ipaddress import IPv4Network, ip_network
 from typing import Any
@@ -57,6 +55,6 @@ def list_port_defects(api: SiteApi, port: Any, allowed: Collection[IPv4Network])
     query = {"security_group_id": groups}
     for rule in list_collection(api, NEUTRON, "/security-group-rules", "security_group_rules", query) if groups else ():
         peer = ip_network(rule["remote_ip_prefix"] or "0.0.0.0/0", strict=False)
-        is_inside = peer.version == 4 and any(map(peer.subnet_of, allowed))
+        is_inside = isinstance(peer, IPv4Network) and any(map(peer.subnet_of, allowed))
         if rule["direction"] == "egress" and not is_inside:
             yield Text(f"the port {name} may open connections to {peer}", f"端口 {name} 可以向 {peer} 发起连接")

@@ -1,7 +1,5 @@
 """Creates the isolated network and the servers of a test failover, labelling each resource with its owner."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping, Sequence

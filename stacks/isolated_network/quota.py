@@ -1,7 +1,5 @@
 """Checks that the project has enough free quota for a test failover, before any resource is created."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.errors import GateRefused

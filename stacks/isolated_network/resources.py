@@ -1,7 +1,5 @@
 """Finds and removes the OpenStack resources of test failovers by their owner labels, without any local state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime

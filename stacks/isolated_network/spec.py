@@ -1,7 +1,5 @@
 """Describes the isolated network and the servers of a test failover, and the owner label on all its resources."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from ipaddress import IPv4Network

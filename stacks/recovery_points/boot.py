@@ -3,8 +3,6 @@
 Every step first looks for what it creates, by name and owner label, so a killed command can simply repeat it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass

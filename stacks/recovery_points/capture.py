@@ -1,7 +1,5 @@
 """Snapshots all disks of a server at one moment of its life, or refuses."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack

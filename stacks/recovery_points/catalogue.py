@@ -4,8 +4,6 @@ A point is one snapshot for each disk. Its manifest is in the metadata of the fi
 last, in one request. Snapshots without a manifest are therefore never a point, wherever a copy was killed.
 """
 
-from __future__ import annotations
-
 import base64
 import zlib
 from collections.abc import Iterable, Mapping, Sequence

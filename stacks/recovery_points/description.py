@@ -1,7 +1,5 @@
 """Describes a server as fully as another site needs to rebuild it. It only reads."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 All of it is in the project of the clouds.yaml account, like the points, so any machine can resume a failover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime

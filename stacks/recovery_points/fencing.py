@@ -1,7 +1,5 @@
 """Stops, locks and disconnects a server whose data is served by a copy, and undoes that."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Names, finds and deletes what a mover consists of at a site. operations/protection/movers.py creates them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Pauses a server for a limited time. A watchdog process ends the pause if the command hangs or is killed."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Gives a stopped server the content of a volume as its root disk. The server keeps its ID, ports and volumes."""
 
-from __future__ import annotations
-
 from stacks.isolated_network.api import CINDER, GLANCE, NOVA, SiteApi
 from stacks.recovery_points.description import read_image
 from stacks.recovery_points.fencing import read_server, stop_server

@@ -3,8 +3,6 @@
 Everything is found by our own names in the project of the clouds.yaml account, so no original resource is among it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ The guests need DHCP, and Neutron's DHCP port also relays DNS queries and reques
 is not enough: their security group lets them send only to each other. Neutron admits DHCP itself without a rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from ipaddress import IPv4Network, ip_network
 from typing import Any

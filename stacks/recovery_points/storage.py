@@ -4,8 +4,6 @@ They are all in the project of the clouds.yaml account, and are found by name in
 can forge or delete one, and whatever a killed command left is found again without any local record.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Applies the plan of one stack: records the start, runs the engine, and records the result."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

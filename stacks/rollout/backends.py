@@ -1,7 +1,5 @@
 """Creates the real (non-test) components through which a deploy reaches OpenStack: Pulumi engines and API readers."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Collection, Mapping

@@ -1,7 +1,5 @@
 """Finds existing OpenStack projects and shared networks that already have a name that a stack needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The build phase of a deployment: plans the stacks, asks for confirmation, saves the addresses, applies the plan."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections import Counter, defaultdict

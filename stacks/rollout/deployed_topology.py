@@ -1,7 +1,5 @@
 """Keeps a copy of the last deployed topology in the state directory, from where it reaches the state backend."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Mapping

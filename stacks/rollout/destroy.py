@@ -1,7 +1,5 @@
 """Destroys a cloud: first the department stacks, then each site's shared foundation stack, and their state."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Detects drift: resources that were changed, removed or created outside the topology, per site."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """Predicts how planned changes affect existing servers: restart, resize, replacement, or an impossible change."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum

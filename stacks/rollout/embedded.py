@@ -1,7 +1,5 @@
 """Runs a cloud's stacks with the embedded (in-process) Pulumi engine: opens states and resolves stack references."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 from collections.abc import Callable, Iterable, Mapping

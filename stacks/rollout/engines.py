@@ -1,7 +1,5 @@
 """The interface shared by the embedded Pulumi engine and the Pulumi CLI, and the choice between them per stack."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping
 from dataclasses import dataclass, field

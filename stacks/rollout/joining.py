@@ -1,7 +1,5 @@
 """Sets up a new operator machine by downloading each cloud's state and last deployed topology from the backend."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Locking and preparation shared by all commands that plan or change a cloud."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

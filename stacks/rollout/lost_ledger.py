@@ -1,7 +1,5 @@
 """Checks the address ledger (the file of assigned subnets) against Neutron, and rebuilds the file if it is lost."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network

@@ -1,7 +1,5 @@
 """Archives the state of stacks whose OpenStack installation was re-created, so that their resources are gone."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path

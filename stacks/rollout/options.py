@@ -1,7 +1,5 @@
 """Command-line options of a plan or a deployment."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Determines which stack owns an OpenStack object from its ownership mark: `govcloud <stack>`, or an older format."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

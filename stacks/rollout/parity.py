@@ -1,7 +1,5 @@
 """Checks that every site has the departments, quotas, roles, groups, flavors and images that the topology declares."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields
 from enum import StrEnum

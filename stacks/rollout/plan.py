@@ -1,7 +1,5 @@
 """The plan of a deployment, derived only from stack definitions, records of earlier builds, and Pulumi previews."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Fits new fixed addresses around the addresses that Neutron has already given to deployed servers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """Determines which firewall ports a plan opens and closes on existing servers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Creates the plan: finds the stacks that changed and previews each with its engine."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Counts the progress of a run per site from engine events, for display."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, replace

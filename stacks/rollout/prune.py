@@ -1,7 +1,5 @@
 """Removes resources added outside the topology: security group rules, unused ports, roles, routes, address pairs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from govcloud.errors import GovcloudError

@@ -1,7 +1,5 @@
 """Engine that runs stack programs with the Pulumi CLI (Automation API), keeping state in the state directory."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Records the last build of each stack, so that an unchanged stack can be skipped without reading its state."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, replace
@@ -77,5 +75,5 @@ def _read_record(path: Path) -> BuildRecord | None:
     try:
         data: Mapping[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         return BuildRecord(**{**data, "result": BuildResult(data["result"])})
-    except (OSError, ValueError, TypeError, KeyError):
+    except OSError, ValueError, TypeError, KeyError:
         return None

@@ -1,7 +1,5 @@
 """Rebuilds a cloud's lost state from the resources deployed at its sites."""
 
-from __future__ import annotations
-
 import subprocess
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Locks a cloud for a recovery, which must run even if another command does or the state backend is unavailable."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 

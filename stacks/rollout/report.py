@@ -1,7 +1,5 @@
 """The report of a deploy or destroy: results per stack, totals per site, and the exit code."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Across all services (such as databases), at most one server is down at a time. E
 server down at a time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Lists the resources at a site through openstacksdk, to compare them with the topology and find undeclared ones."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor

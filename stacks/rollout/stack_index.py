@@ -1,7 +1,5 @@
 """Lists the stacks known on this machine, from their build records and state files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.home import StateDirectory

@@ -1,7 +1,5 @@
 """Lists and verifies local stack states, and exports and imports them in Pulumi's format."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

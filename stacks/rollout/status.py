@@ -1,7 +1,5 @@
 """Reports the status of every site of a cloud. Unreachable sites fail fast; slow sites get their full timeout."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping

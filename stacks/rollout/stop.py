@@ -1,7 +1,5 @@
 """Handles Ctrl-C, hangup and termination: the first signal stops new work, and the second exits immediately."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """The user interface that planning and deployment depend on."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Protocol
 

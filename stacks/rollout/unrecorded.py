@@ -1,7 +1,5 @@
 """Blocks stacks that have no local state but whose names are in use at a site, to avoid creating duplicates."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby

@@ -1,7 +1,5 @@
 """What the stacks need of a cloud: its topology, addresses, stack definitions, state directory and build records."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cached_property

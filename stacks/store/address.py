@@ -1,7 +1,5 @@
 """Checks state backend URLs and opens them, importing each driver on demand."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """The storage interface of each replica of the state backend (folder, S3 or PostgreSQL), and its errors."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Encrypts everything uploaded to the state backend, with a key protected by the cloud's passphrase."""
 
-from __future__ import annotations
-
 import hmac
 import json
 import os

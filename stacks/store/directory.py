@@ -1,7 +1,5 @@
 """State backend in a directory, usually a network share that several accounts use."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import stat

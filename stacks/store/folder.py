@@ -1,7 +1,5 @@
 """Reads, writes and merges the files of a cloud's state directory that operators share."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -104,7 +102,7 @@ class SharedFolder:
         # A large cloud has 20,000 files, which are scanned every few seconds. pathlib is too slow for that.
         try:
             entries = [entry for entry in os.scandir(self.root / prefix) if entry.name not in LOCAL_ONLY_NAMES]
-        except (FileNotFoundError, NotADirectoryError, PermissionError):
+        except FileNotFoundError, NotADirectoryError, PermissionError:
             return
         for entry in entries:
             if entry.is_dir(follow_symlinks=False):

@@ -3,8 +3,6 @@
 A write needs a majority of the replicas. A read needs only one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

@@ -4,8 +4,6 @@ A backend is identified by its key object: the encrypted random key that is crea
 replicas.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections import Counter

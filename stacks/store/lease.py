@@ -3,8 +3,6 @@
 While a machine holds the lease, its local changes are uploaded to the state backend.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Callable, Mapping

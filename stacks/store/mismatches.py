@@ -1,7 +1,5 @@
 """The errors for a reachable state backend whose content does not match this machine's last sync."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from govcloud.errors import GateRefused

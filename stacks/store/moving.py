@@ -1,7 +1,5 @@
 """Moves a cloud's state to another backend, keeping its key and version history, and retires the old replicas."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import replace

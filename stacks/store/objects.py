@@ -1,7 +1,5 @@
 """State backend in an S3 bucket, using obstore."""
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import os

@@ -1,7 +1,5 @@
 """State backend in a PostgreSQL table, using psycopg."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

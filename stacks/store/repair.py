@@ -1,7 +1,5 @@
 """Resolves a mismatch with the state backend by merging both sides, or by adopting the backend's state."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Callable, Sequence

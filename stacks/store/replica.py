@@ -1,7 +1,5 @@
 """Stores the numbered versions of one cloud's state, and their files, on one replica of the state backend."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

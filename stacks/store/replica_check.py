@@ -1,7 +1,5 @@
 """Compares each replica of the state backend with this machine's state directory, without writing to either."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from functools import partial

@@ -1,18 +1,14 @@
 """The replicas of a state backend: queries them in parallel and tracks which of them have failed."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
-from typing import TypeVar
 
 from govcloud.errors import GovcloudError
 from govcloud.parallel import BackgroundCalls, describe_unexpected
 from govcloud.text import Text
 from stacks.store.backend import StateBackend, StoreSilent, backend_unavailable
 
-T = TypeVar("T")
 SLOW_REPLICA_GRACE_S = 1.0
 """Extra seconds to wait for slow replicas of the state backend once enough replicas have responded."""
 RETRY_REPLICA_AFTER_S = 30.0
@@ -46,7 +42,7 @@ class ReplicatedBackend:
             raise self.build_quorum_error(len(found))
         return sorted({name for names in found.values() for name in names})
 
-    def query(
+    def query[T](
         self,
         call: Callable[[str], T],
         addresses: Iterable[str],
@@ -77,7 +73,7 @@ class ReplicatedBackend:
             self._late.add(address)
         return {address: results[address] for address in idle if address in results}
 
-    def _run(self, call: Callable[[str], T], address: str) -> T:
+    def _run[T](self, call: Callable[[str], T], address: str) -> T:
         self._late.discard(address)
         try:
             result = call(address)

@@ -1,7 +1,5 @@
 """Reads the settings of an S3 state backend from its URL and the environment, and checks them before any request."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import ssl
@@ -181,7 +179,7 @@ def _read_credentials(where: str, profile: str, environ: Mapping[str, str]) -> S
             # Undecodable bytes do no harm in a comment. In a key they are not printable, so the key is refused below.
             parser.read_file(content.decode(detect_encoding(content), "surrogateescape").splitlines())
             values = [parser[profile or "default"].get(name, "") for name in _CREDENTIAL_NAMES]
-        except (OSError, Error, KeyError, UnicodeDecodeError):
+        except OSError, Error, KeyError, UnicodeDecodeError:
             values = ["", "", ""]
     if not all(values[:2]) or not all(value.isprintable() for value in values):
         raise InputInvalid(

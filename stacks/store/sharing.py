@@ -1,7 +1,5 @@
 """Syncs a cloud's state directory with the state backend around a command. With no backend, state stays local."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

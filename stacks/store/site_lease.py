@@ -9,8 +9,6 @@ race cannot leave different changes on different replicas of the backend. The se
 those of the others.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator

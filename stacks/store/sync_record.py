@@ -1,7 +1,5 @@
 """This machine's record of a cloud's state backend: its URL, its identity and the last synced version."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import socket

@@ -1,7 +1,5 @@
 """One version of a cloud's shared state, with the ancestry that shows which earlier changes it contains."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace

@@ -1,7 +1,5 @@
 """Syncs a cloud's local state directory with its version history in the state backend."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime

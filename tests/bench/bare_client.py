@@ -1,7 +1,5 @@
 """Makes recorded HTTP calls again with the standard library alone, new ids in the place of the old ones."""
 
-from __future__ import annotations
-
 import heapq
 import http.client
 import json

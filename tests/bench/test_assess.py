@@ -1,7 +1,5 @@
 """The cost of an assessment, its growth with departments, and its accuracy on 1,000 random clouds."""
 
-from __future__ import annotations
-
 import time
 from itertools import cycle
 from math import log

@@ -1,7 +1,5 @@
 """The growth of `discover` and `assess` with the number of existing servers, against a simulated API."""
 
-from __future__ import annotations
-
 import gc
 import time
 from pathlib import Path

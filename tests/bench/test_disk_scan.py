@@ -1,7 +1,5 @@
 """A scan between two movers on this machine, beside a plain read and rsync. GOVCLOUD_BENCH_DISK_GIB lists the sizes."""
 
-from __future__ import annotations
-
 import os
 import re
 import resource

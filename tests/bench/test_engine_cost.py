@@ -1,7 +1,5 @@
 """Client CPU of the embedded engine, as a ratio to what the Pulumi SDK alone costs for the same program."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Client outage for each way to change the primary: lease expiry, fast failover and switchover."""
 
-from __future__ import annotations
-
 import json
 from itertools import cycle, islice
 from statistics import median, quantiles

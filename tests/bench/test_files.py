@@ -3,8 +3,6 @@
 The sizes are the environment variables GOVCLOUD_BENCH_ + SITES, SMALL_FILES, MANY_FILES and LARGE_MB.
 """
 
-from __future__ import annotations
-
 import errno
 import hashlib
 import os

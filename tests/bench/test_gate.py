@@ -1,7 +1,5 @@
 """How often the CI gate refuses an everyday change, and how often it stops a mistake."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -3,8 +3,6 @@
 GOVCLOUD_BENCH_MYSQL_MB is the size of the four tables, whose rows are like sysbench's.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

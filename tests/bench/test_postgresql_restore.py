@@ -3,8 +3,6 @@
 GOVCLOUD_BENCH_MB lists the sizes of the large database, and GOVCLOUD_BENCH_SMALL_MB is that of its neighbour.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The growth of `status` with the number of copied servers, against a simulated API."""
 
-from __future__ import annotations
-
 import gc
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cost of loading and validating a topology, compared with parsing alone, and its growth."""
 
-from __future__ import annotations
-
 import gc
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Replays a simulated drill through the timeline printer, on a fake clock."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

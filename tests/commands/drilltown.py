@@ -1,7 +1,5 @@
 """A topology with two drills and no lab, for tests of the drill commands."""
 
-from __future__ import annotations
-
 import io
 import shutil
 from pathlib import Path

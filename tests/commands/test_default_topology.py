@@ -1,7 +1,5 @@
 """Tests of the topology that a command gets when its path is omitted."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

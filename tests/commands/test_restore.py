@@ -1,7 +1,5 @@
 """Tests of the `govcloud restore` options that are rejected before any host is contacted."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the command list in --help, of the released commands and options, and of --output."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of the progress display during a run."""
 
-from __future__ import annotations
-
 import io
 import time
 

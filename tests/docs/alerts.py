@@ -1,7 +1,5 @@
 """Renders docs/reference/alerts.md from the alert rules; `python -m tests.docs.alerts` writes it."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Renders the table in docs/how-to/check-changes.md that compares predictions with drills; `python -m tests.docs.assess` writes it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import NamedTuple

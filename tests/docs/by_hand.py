@@ -1,7 +1,5 @@
 """Parses the manual recovery runbook, and maps each diagnosis of the planner to the sections that resolve it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING

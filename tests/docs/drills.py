@@ -1,7 +1,5 @@
 """Generates the tables in the drill and recovery pages; `python -m tests.docs.drills` updates the pages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Renders the table in docs/reference/examples.md; `python -m tests.docs.examples` writes it."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The documentation pages and the console blocks in them; `python -m tests.docs.pages` brings help texts up to date."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Derives the state diagram of the recovery plans by running the planner on simulated failures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Prints, as JSON, what each command line given as an argument prints."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

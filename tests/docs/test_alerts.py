@@ -1,7 +1,5 @@
 """Every alert says what to do in both languages, and links to its entry in the manual."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """docs/how-to/check-changes.md shows the current predictions, and they agree with the measured drills."""
 
-from __future__ import annotations
-
 from statistics import median
 
 import pytest

@@ -1,7 +1,5 @@
 """Checks of the manual recovery runbook that need no lab; tests/lab/test_by_hand.py runs its commands."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs the example CI pipelines and the pre-commit hooks on a harmless and a harmful topology change."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The generated tables in the drill and recovery pages match the code."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Every error has a code, and docs/reference/error-codes.md lists exactly the codes in use with their exit codes."""
 
-from __future__ import annotations
-
 import ast
 import functools
 import re

@@ -1,7 +1,5 @@
 """The documentation matches the tool: help texts, command lines, links, settings and exit codes."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from functools import cache

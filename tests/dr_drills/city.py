@@ -1,7 +1,5 @@
 """The Quanzhou example cloud: its inventory, and probe readings in which everything is healthy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

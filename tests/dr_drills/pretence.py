@@ -1,7 +1,5 @@
 """Local HTTP(S) and DNS servers with scripted responses, and the test CA that signs their certificates."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

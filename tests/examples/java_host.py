@@ -1,7 +1,5 @@
 """What an application's host gives a Java program: its files, and local ports to a real MySQL member and cache."""
 
-from __future__ import annotations
-
 import json
 import select
 import socket

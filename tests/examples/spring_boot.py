@@ -1,7 +1,5 @@
 """Builds the Spring Boot example, whose jar is not in the repository."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The Spring Boot example, Flyway and Liquibase, with the real MySQL and Redis of the roles."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

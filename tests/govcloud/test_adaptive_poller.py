@@ -1,7 +1,5 @@
 """Tests the poller that waits only for targets that responded before."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from threading import Event, Timer

@@ -1,7 +1,5 @@
 """Output on terminals whose encoding lacks some characters, and on closed pipes."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of duration formatting."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.durations import format_duration

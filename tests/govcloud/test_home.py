@@ -1,7 +1,5 @@
 """The state directory and its passphrase."""
 
-from __future__ import annotations
-
 import stat
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Termination signals: when they interrupt a command and when they are deferred."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable, Iterator

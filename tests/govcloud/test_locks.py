@@ -1,7 +1,5 @@
 """The lock of a cloud."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

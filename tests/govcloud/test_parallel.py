@@ -1,7 +1,5 @@
 """Concurrent calls with a shared timeout."""
 
-from __future__ import annotations
-
 import time
 from threading import Event
 

@@ -1,7 +1,5 @@
 """Polling with a timeout."""
 
-from __future__ import annotations
-
 import time
 from threading import Event
 

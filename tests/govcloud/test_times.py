@@ -1,7 +1,5 @@
 """Times are shown in one zone, with its offset."""
 
-from __future__ import annotations
-
 import io
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo

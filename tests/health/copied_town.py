@@ -1,7 +1,5 @@
 """A cloud of existing servers at two fake sites, whose recovery points tests write directly."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """The monitoring targets of applications, and what the blackbox exporter makes of them."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Health rules for backup age, the repository's space budget, and lost WAL."""
 
-from __future__ import annotations
-
 import pytest
 
 from health.backups import HOUR, BackupView, LostWal, _check_backup_age, _check_budget, _check_lost_wal

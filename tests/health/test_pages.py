@@ -1,7 +1,5 @@
 """docs/how-to/monitoring.md lists the smoke tests that the code defines."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from health.smoke_tests.verify import SMOKE_TESTS

@@ -1,7 +1,5 @@
 """SQL probes, and the checks of a cloud without the demo application, against a real primary and standby."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A server is protected only by a recent point and a test boot, and every report says the same."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Probing a fleet waits for slow hosts, but not for unreachable ones."""
 
-from __future__ import annotations
-
 import re
 import time
 from typing import Any

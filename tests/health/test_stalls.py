@@ -1,7 +1,5 @@
 """What `status` makes of the metrics of the stall watches, the rewind guard and the tenant watch."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A small issue tracker with sessions and attachments, served over HTTPS, and the probe that describes it."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from collections.abc import Callable, Iterator

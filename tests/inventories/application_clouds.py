@@ -1,7 +1,5 @@
 """A small topology with a managed and a self-managed application, and without the demo application."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.hosts import HostRegistry

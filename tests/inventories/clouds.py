@@ -1,7 +1,5 @@
 """Small topologies for the inventory tests, with replaceable services."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inventories.hosts import HostRegistry, build_host_registry

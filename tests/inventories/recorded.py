@@ -1,7 +1,5 @@
 """Writes encrypted stack outputs to a state directory, as if a cloud had been deployed."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The exported access directory allows SSH to the hosts without govcloud."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

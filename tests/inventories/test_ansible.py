@@ -1,7 +1,5 @@
 """The rendered Ansible inventory: connection variables, and protection against template injection."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Every topology that `validate` accepts gives a consistent inventory, with any number of services per kind."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """A department reads its application's credentials, and sets its secrets and its own certificate."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

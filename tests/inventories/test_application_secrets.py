@@ -1,7 +1,5 @@
 """The passwords and certificates of the departments' applications, and what those certificates are good for."""
 
-from __future__ import annotations
-
 import json
 import re
 import ssl

@@ -1,7 +1,5 @@
 """Boot diagnosis from the console output of Debian 12 guests."""
 
-from __future__ import annotations
-
 import pytest
 
 from inventories.boot import diagnose_boot

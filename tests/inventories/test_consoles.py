@@ -1,7 +1,5 @@
 """Host keys are collected from the server consoles of all sites in parallel, within a timeout."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """A cloud's secrets are created once and replaced only when necessary."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

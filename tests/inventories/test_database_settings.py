@@ -1,7 +1,5 @@
 """A database's locale reaches every host that may open it, and a MySQL service keeps its first time zone."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """A service depends on the service that it lists in `uses`, or else on the only one of the required kind."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """The variables and groups of every host come from the topology alone."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The typed hosts of a cloud, read from the inventory of the Quanzhou topology."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

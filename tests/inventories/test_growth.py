@@ -1,7 +1,5 @@
 """The work of deriving an inventory grows linearly with the number of applications."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

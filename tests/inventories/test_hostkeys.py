@@ -1,7 +1,5 @@
 """Host keys are parsed from console output and stored in a known_hosts file."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 

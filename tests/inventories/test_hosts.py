@@ -1,7 +1,5 @@
 """Hosts have unique names and exist only at the sites of their department."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.errors import InputInvalid

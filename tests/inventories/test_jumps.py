@@ -1,7 +1,5 @@
 """SSH and probes through jump hosts, with real sshd processes."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Loading a cloud's inventory together with the outputs of its deployed stacks."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

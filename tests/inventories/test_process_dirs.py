@@ -1,7 +1,5 @@
 """A process's private runtime directory is removed however the process ends."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Secret rotation: hosts that are one stage apart accept each other, and old secrets are rejected at the end."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from itertools import pairwise, permutations
 

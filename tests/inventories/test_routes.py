@@ -1,7 +1,5 @@
 """The route list for network teams: each subnet with its next hop."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Unencrypted keys are stored only on tmpfs, readable only by their owner."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

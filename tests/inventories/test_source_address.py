@@ -1,7 +1,5 @@
 """The check that this machine's source address is in a management network of the site."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address
 from typing import Any
 

@@ -1,7 +1,5 @@
 """SSH configurations as operators write them, with the real ssh and real sshd processes."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

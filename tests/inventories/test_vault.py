@@ -1,7 +1,5 @@
 """The secrets file is encrypted, written atomically, and never re-created for a deployed cloud."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

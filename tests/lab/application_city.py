@@ -1,7 +1,5 @@
 """A deployed lab city to which tests add applications, as an operator would."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Lists the resources in a cloud through the OpenStack API, without using any of this project's code."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """Runs the govcloud command as a user would, in a separate process with its own state directory."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

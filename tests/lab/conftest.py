@@ -1,7 +1,5 @@
 """The labs that several test modules share, and an order of the tests in which only one lab runs at a time."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """The machines and the client of a real disaster: commands typed as printed, and plain SQL on the database hosts."""
 
-from __future__ import annotations
-
 import os
 import pty
 import re

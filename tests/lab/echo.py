@@ -1,7 +1,5 @@
 """Pings an address from inside a network namespace."""
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

@@ -1,7 +1,5 @@
 """A reverse proxy on loopback in front of one site's APIs that logs every call and injects faults."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import re
@@ -225,7 +223,7 @@ class _Handler(BaseHTTPRequestHandler):
                 self.upstream.request(self.command, self.path, body or None, headers)
                 answer = self.upstream.getresponse()
                 return answer.status, dict(answer.getheaders()), answer.read()
-            except (http.client.RemoteDisconnected, ConnectionResetError, BrokenPipeError):
+            except http.client.RemoteDisconnected, ConnectionResetError, BrokenPipeError:
                 # The server had closed an idle connection: nothing was taken up.
                 self.upstream.close()
                 self.upstream = None

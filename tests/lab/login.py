@@ -1,7 +1,5 @@
 """Logs in to hosts over SSH as an operator would, trusting only the host keys printed on the console."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

@@ -3,8 +3,6 @@
 They are used like those of tenant_accidents.py, and are bounded in the same way.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress

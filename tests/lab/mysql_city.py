@@ -1,7 +1,5 @@
 """A lab city with MySQL and WordPress, and a client that checks acknowledged writes with none of govcloud's code."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import secrets

@@ -1,7 +1,5 @@
 """A three-site lab that has only its network: real namespaces and processes, and fake Neutrons."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A fake Neutron that serves a site's edge agent from a dictionary, with the real API's filters."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """What an intruder with root on an application's host does to its data, and the restore that undoes it."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Deploys test topologies at one lab site and tracks the resources that they create."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

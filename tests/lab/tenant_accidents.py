@@ -4,8 +4,6 @@ Each accident takes a function that connects as the offender, and lasts until it
 time even if nothing contains it, tolerates the loss of its sessions, and leaves no table behind.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

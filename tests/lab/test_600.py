@@ -1,7 +1,5 @@
 """Deploying 600 resources at a real site, compared with a bare HTTP client that makes the same calls."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Allocating address slots, link subnets and site indices for labs."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network
 
 import pytest

@@ -4,8 +4,6 @@ GOVCLOUD_TEST_TOPOLOGY has the same meaning as in test_applications.py. These te
 two cores cannot drill Redmine and Keycloak beside further applications.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import socket

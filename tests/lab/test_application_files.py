@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_TOPOLOGY names a running lab, as in test_applications.py.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_TOPOLOGY has the same meaning as in test_applications.py. The tests remove the applications that they add.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from contextlib import ExitStack

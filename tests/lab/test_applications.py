@@ -4,8 +4,6 @@ GOVCLOUD_TEST_TOPOLOGY names a copy of applications_city.yaml that is deployed o
 raised. The tests edit that copy. The applications stay in it, and a later run uses them again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

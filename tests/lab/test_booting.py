@@ -1,7 +1,5 @@
 """Lab hosts that are booted, used, killed and powered through Nova's API at one site."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

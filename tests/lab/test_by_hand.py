@@ -1,7 +1,5 @@
 """Runs the commands of docs/runbooks/manual-recovery.md verbatim against a deployed cloud with real faults."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Merging lab entries into clouds.yaml without damaging other entries."""
 
-from __future__ import annotations
-
 import stat
 from pathlib import Path
 from typing import Any

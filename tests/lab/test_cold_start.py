@@ -1,7 +1,5 @@
 """Cold starts as on a real cloud: servers stay off when the power returns, and their addresses arrive late."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """The environment of the programs that the lab runs."""
 
-from __future__ import annotations
-
 from lab.commands import run_command
 
 

@@ -1,7 +1,5 @@
 """Configuration files of the services."""
 
-from __future__ import annotations
-
 import configparser
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Killing a drill's controller after each journal event, and resuming the run with another controller."""
 
-from __future__ import annotations
-
 from itertools import count
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Starting the lab's daemons: only once, ready on return, and with an error if they fail."""
 
-from __future__ import annotations
-
 import os
 import signal
 from pathlib import Path

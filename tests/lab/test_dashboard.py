@@ -1,7 +1,5 @@
 """Chromium watches the dashboard while the primary's site is cut off."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import suppress

@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_TOPOLOGY has the same meaning as in test_applications.py. The test removes the application that it adds.
 """
 
-from __future__ import annotations
-
 import secrets
 
 import pytest

@@ -1,7 +1,5 @@
 """Adding and removing departments, and repairing drift, at real sites."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

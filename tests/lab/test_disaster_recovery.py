@@ -1,7 +1,5 @@
 """The recoveries of last resort on a deployed lab: point-in-time restore, takeover by the DR site, and failback."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import signal

@@ -1,7 +1,5 @@
 """Moves between the city and the DR site with a standby that does not replay, and with writes beyond the fork."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

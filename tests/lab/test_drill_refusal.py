@@ -1,7 +1,5 @@
 """A drill on a deployed cloud is refused while a protected application cannot write, although `status` is healthy."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 To use a running lab, set GOVCLOUD_TEST_SMALL_CITY.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Drills against a deployed cloud: how it fails over, what clients see, and what is left behind."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """On deployed hosts, each client of etcd has the access of its account and no more."""
 
-from __future__ import annotations
-
 import json
 import secrets
 

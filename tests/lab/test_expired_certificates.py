@@ -1,7 +1,5 @@
 """Recovery of a cloud whose host certificates have all expired."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """With pgbench running and no operator, the standby takes over and the old primary rejoins, also after bulk writes."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

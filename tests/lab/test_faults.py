@@ -1,7 +1,5 @@
 """API faults during a deployment: one clear error, the other site completes, and nothing is lost or duplicated."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from typing import Any

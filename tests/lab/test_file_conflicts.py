@@ -1,7 +1,5 @@
 """Files and objects on a lab are never silently wrong: simultaneous appends, a replica that is behind, an old volume."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The lab fixtures: when each lab is up."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

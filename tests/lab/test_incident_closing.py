@@ -3,8 +3,6 @@
 To use a running lab, set GOVCLOUD_TEST_SMALL_CITY.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """uv uses the package index that is configured for pip."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The lab's fault injector and fencing, against real namespaces and links."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

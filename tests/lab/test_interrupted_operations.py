@@ -1,7 +1,5 @@
 """A planned operation that is interrupted, or meets a lost site, leaves `recover` a way to restore the service."""
 
-from __future__ import annotations
-
 import signal
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Isolated test failovers on a lab city, observed from outside: by clients, by OpenStack and on the site's bridges."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

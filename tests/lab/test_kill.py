@@ -1,7 +1,5 @@
 """Killing a deployment at random moments: the rerun gives exactly the result of an undisturbed deployment."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """Starting, disconnecting, healing, repairing and tearing down a lab of three real OpenStack sites."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """The directories and name prefix of a lab."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.layout import resolve_layout

@@ -1,7 +1,5 @@
 """The OpenStack internals that the lab patches still exist, so a release that renames one is noticed."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any

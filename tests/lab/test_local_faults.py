@@ -1,7 +1,5 @@
 """Failures on the operator's machine: interrupts, a full disk, corrupt state, concurrent runs and edited input."""
 
-from __future__ import annotations
-
 import os
 import pty
 import re

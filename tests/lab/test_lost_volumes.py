@@ -1,7 +1,5 @@
 """What `deploy` does with an edit that nobody confirmed, with replaced volumes, and with a database that lost all data."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 

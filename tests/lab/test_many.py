@@ -1,7 +1,5 @@
 """Faults and changes under load in a cloud with two databases, two applications and five etcd members."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

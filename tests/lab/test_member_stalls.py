@@ -1,7 +1,5 @@
 """An etcd member or an object store server whose disk stalls or fails: clients use the others, and it returns."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Iterator

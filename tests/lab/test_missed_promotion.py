@@ -3,8 +3,6 @@
 It uses the running lab that GOVCLOUD_TEST_TOPOLOGY names, or else raises the load city. `pytest -s` prints the times.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing

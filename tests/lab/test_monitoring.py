@@ -1,7 +1,5 @@
 """Metrics, alerts and logs in a cloud with three monitoring servers and every kind of HTTP receiver."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """MySQL on a cloud that has no other database: one failover for CI, and rarer recoveries and plans."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

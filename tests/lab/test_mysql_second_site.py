@@ -1,7 +1,5 @@
 """Both active sites of a MySQL cloud are lost one after the other, and the DR member has every acknowledged write."""
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 from pathlib import Path

@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of tests/soak/mysql_city.yaml.
 """
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, datetime
 from functools import partial

@@ -1,7 +1,5 @@
 """The network between and inside the sites, with real namespaces and processes and a fake Neutron."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

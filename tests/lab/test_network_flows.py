@@ -1,7 +1,5 @@
 """Network flows and `status --isolation` on one lab site with booted self-managed servers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Changes made through a real Neutron API take effect on the network of a booted server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The lab's optimized Neutron returns the same data for a change as for a later read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any

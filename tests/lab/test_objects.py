@@ -1,7 +1,5 @@
 """The object store of a deployed cloud under site loss, a partition, a full disk and bad uploads."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -1,7 +1,5 @@
 """Creating, reading, diffing, finding, updating and deleting every resource type at a real site."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Disk faults and one-way packet loss have the stated effect on a deployed host, and the cloud recovers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The lab's passwords and keys."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import stat

@@ -1,7 +1,5 @@
 """Plain `ansible-playbook` audits and repairs a cloud that govcloud deployed, and runs drills on it."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The quick start city, built by govcloud and then configured and drilled by the playbooks of the installed wheel."""
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Iterator

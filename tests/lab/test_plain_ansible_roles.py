@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_SMALL_CITY may name the folder of a running city that `add_all_kinds` has extended.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_TOPOLOGY names the topology of a running lab to use; without it a city is raised.
 """
 
-from __future__ import annotations
-
 import re
 import resource
 import statistics

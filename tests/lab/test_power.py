@@ -1,7 +1,5 @@
 """Selecting the sites to power off or on."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

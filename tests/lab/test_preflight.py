@@ -1,7 +1,5 @@
 """Preflight at a real site: its findings, its trial server, and that it leaves nothing behind."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 from collections.abc import Iterator

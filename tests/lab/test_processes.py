@@ -1,7 +1,5 @@
 """Finding processes and lock holders through the kernel."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Drills on a cloud that the controller reaches only through clouds.yaml and SSH, with the lab out of its reach."""
 
-from __future__ import annotations
-
 import json
 import signal
 import time

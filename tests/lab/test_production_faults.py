@@ -3,8 +3,6 @@
 The lab's own access to its hosts is used only to observe them, and to cause the real failures.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The real Pulumi CLI as the engine at a real site."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 To use a running lab, set GOVCLOUD_TEST_TOPOLOGY. Its topology and state are copied, and the originals do not change.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

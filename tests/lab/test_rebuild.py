@@ -1,7 +1,5 @@
 """Rebuilding a database from its backups after every member's data is lost."""
 
-from __future__ import annotations
-
 import signal
 import time
 

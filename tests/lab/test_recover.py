@@ -1,7 +1,5 @@
 """`recover` after each kind of site loss, using only SSH and the sites' own services."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Iterator, Mapping

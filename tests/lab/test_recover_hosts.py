@@ -1,7 +1,5 @@
 """`recover` on real hosts and services: it names what is down, says what clients get, and starts it again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Any

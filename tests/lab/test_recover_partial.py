@@ -1,7 +1,5 @@
 """`recover` on real hosts that answer but cannot write, and on a standby that has missed a promotion."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

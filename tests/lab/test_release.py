@@ -1,7 +1,5 @@
 """Upgrading a cloud from Debian 12 to 13, with the next PostgreSQL and etcd, as docs/runbooks/maintenance.md describes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.lab.serve.deployed_city import deployed

@@ -1,7 +1,5 @@
 """Renaming the departments and the managed application of a deployed cloud changes nothing in its plan."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

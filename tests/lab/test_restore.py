@@ -1,7 +1,5 @@
 """Restores, unreachable backup repositories and long standby outages in a deployed cloud."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable

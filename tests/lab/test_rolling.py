@@ -1,7 +1,5 @@
 """Resizing a database one server at a time while clients write through both sites."""
 
-from __future__ import annotations
-
 import re
 import signal
 import time

@@ -1,7 +1,5 @@
 """On one small lab: a diverged etcd member, the logins of monitoring, and a restore while an application writes."""
 
-from __future__ import annotations
-
 import re
 import signal
 import sys

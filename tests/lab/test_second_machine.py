@@ -1,7 +1,5 @@
 """A second machine without state is refused, rebuilds the state from a real site, and then has nothing to change."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 The soak test's checker is the ledger. To use a running lab, set GOVCLOUD_TEST_SMALL_CITY.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

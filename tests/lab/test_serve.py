@@ -1,7 +1,5 @@
 """Using, inspecting, breaking and repairing a deployed cloud with replicated services."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Settings that persist between `lab up` runs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

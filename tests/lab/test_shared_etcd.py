@@ -1,7 +1,5 @@
 """A takeover in a cloud whose second database shares etcd, but has no DR standby and so no takeover plan."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

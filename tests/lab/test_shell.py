@@ -1,7 +1,5 @@
 """Building the command that opens a shell in a host or a site."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

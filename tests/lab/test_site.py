@@ -1,7 +1,5 @@
 """Placing the sites of a cloud on the machine."""
 
-from __future__ import annotations
-
 import pytest
 
 from lab.layout import resolve_layout

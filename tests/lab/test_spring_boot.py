@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from `govcloud init --database mysql`.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from datetime import UTC, datetime

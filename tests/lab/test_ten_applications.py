@@ -1,7 +1,5 @@
 """Ten managed applications at three sites: a site-loss drill measures all of them on two cores."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.lab.application_city import TOPOLOGY, ApplicationCity

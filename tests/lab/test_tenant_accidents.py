@@ -3,8 +3,6 @@
 It uses the running lab that GOVCLOUD_TEST_TOPOLOGY names, or else the small city. `pytest -s` prints the pauses.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

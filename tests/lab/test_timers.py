@@ -1,7 +1,5 @@
 """Drills that a real systemd timer starts as an ordinary account, and the alerts that a real Alertmanager gets."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Iterator

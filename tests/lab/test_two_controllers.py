@@ -1,7 +1,5 @@
 """Two govcloud processes with separate state directories and one state backend build two real sites at once."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 If GOVCLOUD_TEST_METERED names the folder of a city deployed from metered.yaml, that city is used and left running.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """Moving a database and an object store from the root disks to new volumes while clients write."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from itertools import pairwise

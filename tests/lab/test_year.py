@@ -1,7 +1,5 @@
 """A simulated year in two hours: certificates age, and each month has one event and three drills."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import time

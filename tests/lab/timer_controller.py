@@ -1,7 +1,5 @@
 """An operator's machine with its own systemd: a container that shares only the network with this machine."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Small topologies for tests to deploy, whose names do not collide with the lab's own topology."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from copy import deepcopy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Two lab sites deployed from one topology, the first through a fault-injecting proxy."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

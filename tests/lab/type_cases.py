@@ -1,7 +1,5 @@
 """One test case per resource type: what to create, what to change, and what openstacksdk must see."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The resources that the resource type tests depend on, created through the provider at a real site."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import cached_property
 from pathlib import Path

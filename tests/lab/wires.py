@@ -1,7 +1,5 @@
 """Connects fake servers to a site's edge and checks what is reachable."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import time

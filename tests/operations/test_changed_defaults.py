@@ -1,7 +1,5 @@
 """`plan` and `deploy` show what the new defaults change in a cloud that version 1.1 deployed."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

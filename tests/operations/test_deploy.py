@@ -1,7 +1,5 @@
 """Tests of the phases of `deploy` and their combined result."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The lock, the secrets and the refusals of a plain run, with the real Ansible in an empty network namespace."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

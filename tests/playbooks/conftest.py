@@ -1,7 +1,5 @@
 """A real etcd member on loopback."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs `ansible-playbook` as a user would, without govcloud's runner."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """Evaluates the installed alert rules with promtool, on metrics in the text format of the node exporter."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Renders the roles' variables and templates for the hosts of a small cloud, without running Ansible."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

@@ -1,7 +1,5 @@
 """Each rule of `status` has an alert, and each alert fires for its fault and not without it."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

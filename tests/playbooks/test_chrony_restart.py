@@ -1,7 +1,5 @@
 """Tests the drop-in that keeps a restarted chrony from stepping the clock."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Configuring rolls a renewal of secrets out, stage by stage."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The label `drill` of the installed alert rules, evaluated by Prometheus' own engine."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import yaml

@@ -1,7 +1,5 @@
 """The Patroni role's refusal to start an empty database, run by Ansible on local stand-ins for the hosts."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

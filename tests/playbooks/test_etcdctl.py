@@ -1,7 +1,5 @@
 """`sudo etcdctl` on a host defaults to the local member, and explicit options override the defaults."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

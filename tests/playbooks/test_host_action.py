@@ -1,7 +1,5 @@
 """govcloud's action plugins, run by the real Ansible on this machine."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The platform hosts' nftables rules, loaded into a private network namespace and tried with real connections."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Ansible's own linter over every playbook and role, at its strictest profile."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The accounts of parties, with the real tools in a mount namespace that has its own /etc."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Settings of the roles whose effect shows only after a reboot, after hours or with very large data."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Runs the release groups that have not passed on this commit, and prints the state of all groups."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """The groups of `make release`, each with the command that runs it."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

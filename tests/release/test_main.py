@@ -1,7 +1,5 @@
 """The release runner, in a small repository with real git and pytest."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The coding rules of this repository, each with its check, its reason and a sample that it must reject."""
 
-from __future__ import annotations
-
 import ast
 import re
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The tracked Python files of this repository, read once and parsed once."""
 
-from __future__ import annotations
-
 import ast
 import functools
 import subprocess

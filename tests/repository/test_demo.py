@@ -1,7 +1,5 @@
 """The product does not know the demo's tables or API: only `examples/certificates` does."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

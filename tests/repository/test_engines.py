@@ -1,7 +1,5 @@
 """Every kind is in the registries that it needs, and mypy checks its modules against their protocols."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import shutil

@@ -1,7 +1,5 @@
 """No module of the product imports itself by way of others, not even inside a function or for a type annotation."""
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping

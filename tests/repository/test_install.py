@@ -1,7 +1,5 @@
 """The set-up script says what a machine lacks, in both languages, and leaves a finished one alone."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess
@@ -16,7 +14,7 @@ from tests.repository.sources import ROOT
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-PARTS = ("install.sh", "pyproject.toml", "uv.lock", "lab/indexes.py")
+PARTS = ("install.sh", ".python-version", "pyproject.toml", "uv.lock", "lab/indexes.py")
 
 
 @pytest.fixture

@@ -1,7 +1,5 @@
 """A kind of service has its files, under its own name; what is missing of one is named."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

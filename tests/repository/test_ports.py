@@ -1,7 +1,5 @@
 """The ports that tests choose do not collide, within one pytest worker or between workers."""
 
-from __future__ import annotations
-
 import socket
 from itertools import cycle
 

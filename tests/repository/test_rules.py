@@ -1,7 +1,5 @@
 """The house rules hold for every tracked file, and each rule catches its sample."""
 
-from __future__ import annotations
-
 import statistics
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """CI does not pass by skipping."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

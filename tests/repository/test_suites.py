@@ -1,7 +1,5 @@
 """Every test belongs to exactly one of `make test`, `make acceptance`, a release group and the benchmarks."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from contextlib import chdir

@@ -1,7 +1,5 @@
 """The wheel holds every file of every package and works from any folder."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

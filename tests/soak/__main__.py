@@ -1,7 +1,5 @@
 """Runs the soak test or a benchmark under load on a lab city. The last line of output is the result as JSON."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

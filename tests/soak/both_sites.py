@@ -1,7 +1,5 @@
 """Cuts one active site and then the other, and checks that the DR site has every acknowledged write."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

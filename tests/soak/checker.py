@@ -3,8 +3,6 @@
 It shares no code with the clients and ledgers by which the product measures its own drills.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

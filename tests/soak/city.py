@@ -1,7 +1,5 @@
 """A deployed lab city as the soak test and the benchmarks use it: its hosts, its database and its command line."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator, Mapping

@@ -3,14 +3,12 @@
 tests.soak.mysql registers its own versions of the `singledispatch` functions, here and in the other modules.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import singledispatch
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 
@@ -32,7 +30,6 @@ for copy in /var/lib/postgresql/diverged/timeline-*/; do
     [ ! -d "$copy" ] || [ -e "$copy/reviewed" ] || { touch "$copy/reviewed" && echo "$copy"; }
 done
 """
-Result = TypeVar("Result")
 
 
 class NotReady(Exception):
@@ -48,7 +45,7 @@ class Roles:
     timeline: int
 
 
-def wait_for(probe: Callable[[], Result], timeout_s: float, pause_s: float = 0.3) -> Result:
+def wait_for[Result](probe: Callable[[], Result], timeout_s: float, pause_s: float = 0.3) -> Result:
     """Repeat a probe until it no longer raises, and return its result. Raises NotReady with the last reason."""
     deadline = time.monotonic() + timeout_s
     while True:

@@ -1,7 +1,5 @@
 """Where a client connects to PostgreSQL, and a connection on which every call has a sub-second capable timeout."""
 
-from __future__ import annotations
-
 import os
 import select
 import time

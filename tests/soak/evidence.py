@@ -1,7 +1,5 @@
 """Saves what is needed to find the cause of a failed run."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import asdict

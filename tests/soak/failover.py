@@ -1,7 +1,5 @@
 """The unattended failover benchmark: how long a client outside the sites cannot write after the primary is lost."""
 
-from __future__ import annotations
-
 import math
 import random
 import time

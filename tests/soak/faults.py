@@ -1,7 +1,5 @@
 """Injects the faults of one round into a lab city, and undoes those that an operator cannot be asked to repair."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, ExitStack

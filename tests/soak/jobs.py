@@ -1,7 +1,5 @@
 """The heavy work that runs beside pgbench while faults strike: bulk updates, long readers, vacuum and backups."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """The standard load of every run: pgbench and the checker, started and stopped together."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

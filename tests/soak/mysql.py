@@ -1,7 +1,5 @@
 """What the soak test and the scaling benchmark do differently for MySQL. The checker and the faults are the same."""
 
-from __future__ import annotations
-
 import random
 import re
 import time

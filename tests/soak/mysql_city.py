@@ -1,7 +1,5 @@
 """A lab city whose load goes to MySQL: its connections, and sysbench."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """Real pgbench as the load: its tables, and one process for each proxy that is restarted when a client aborts."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

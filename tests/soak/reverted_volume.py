@@ -1,7 +1,5 @@
 """Plays a round in which a database server restarts from a snapshot that lacks the latest writes."""
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 from dataclasses import dataclass

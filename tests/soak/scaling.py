@@ -1,7 +1,5 @@
 """The scaling benchmark: the time of each operation on a whole database must grow no faster than its data."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Draws the faults of a soak run from a seed. Pure: the same seed and city give the same rounds."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Plays a round in which the new primary fails before the old one is back, and the old one returns first."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The soak test: rounds of random faults under load, each followed by recovery and by the checker."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """The false alarm test: packet loss, saturated processors and busy disks must not cause a failover."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

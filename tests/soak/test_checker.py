@@ -1,7 +1,5 @@
 """The checker finds each kind of violation on a real PostgreSQL, and none where there is none."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from dataclasses import replace

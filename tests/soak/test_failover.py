@@ -1,7 +1,5 @@
 """The failover benchmark takes the right moment as the end of an outage, and computes its statistics correctly."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.soak.cluster import NotReady

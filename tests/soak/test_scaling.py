@@ -1,7 +1,5 @@
 """The scaling benchmark's verdict."""
 
-from __future__ import annotations
-
 from tests.soak.scaling import SizeResult, find_superlinear
 
 

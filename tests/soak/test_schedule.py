@@ -1,7 +1,5 @@
 """The soak test's schedule is reproducible, covers every kind of fault, and overlaps them."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from tests.soak.schedule import (

@@ -1,7 +1,5 @@
 """Clients that write numbered rows and record which server acknowledged each one, on which timeline, and when."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

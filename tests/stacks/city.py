@@ -1,7 +1,5 @@
 """Fakes for rollout tests: a small topology file, an engine over in-memory sites, and a scripted terminal."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

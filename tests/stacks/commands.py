@@ -1,7 +1,5 @@
 """Opens a topology file and runs the work of a command on it, as `cli.py` does."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """An in-memory site that accepts any resource type, rejects what a real site would, and records each call."""
 
-from __future__ import annotations
-
 import itertools
 import threading
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Runs a shard's program against a resource monitor that only records registrations."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 from collections.abc import Callable, Mapping

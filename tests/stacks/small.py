@@ -1,7 +1,5 @@
 """A small cloud that has one of everything the stacks build."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of what is read from clouds.yaml for a department's own account."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of logins and openstacksdk calls at a site that is busy, rejects the password or is behind a proxy."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The servers, fixed addresses and ingress rules that the departments' applications add to the stacks."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of HTTP connections: timeouts, proxies and CA settings."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of external networks, which are either created or already provided by the site."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the planned addresses of service servers."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address
 from typing import Any
 

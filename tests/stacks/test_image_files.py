@@ -1,7 +1,5 @@
 """Tests of hashing and checking image files."""
 
-from __future__ import annotations
-
 import os
 from hashlib import sha256
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the ingress rules of servers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the program as `pulumi up` starts it: from its folder, with config, in any working directory."""
 
-from __future__ import annotations
-
 import json
 import os
 import runpy

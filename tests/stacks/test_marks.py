@@ -1,7 +1,5 @@
 """Tests of ownership marks, which every object that supports one gets by an in-place update."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

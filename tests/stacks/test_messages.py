@@ -1,7 +1,5 @@
 """Tests of reporting one error per site and cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable

@@ -1,7 +1,5 @@
 """Tests of derived names."""
 
-from __future__ import annotations
-
 from stacks.names import department_shard
 
 

@@ -1,7 +1,5 @@
 """Tests of reading OpenStack listings page by page."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of generated passwords against common password policies."""
 
-from __future__ import annotations
-
 import re
 import secrets
 

@@ -1,7 +1,5 @@
 """Tests of the Pulumi program: what each shard registers, compared as plain data."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections import Counter

@@ -1,7 +1,5 @@
 """Tests of the program under the embedded engine: planning, building, updating and destroying."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the program's version."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

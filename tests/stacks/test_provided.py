@@ -1,7 +1,5 @@
 """Tests of what a site already provides: differently named roles, images and an availability zone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

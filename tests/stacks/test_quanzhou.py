@@ -1,7 +1,5 @@
 """Tests of the full-size Quanzhou example: shard sizes, totals and addresses."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from ipaddress import IPv4Network

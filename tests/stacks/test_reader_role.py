@@ -1,7 +1,5 @@
 """The supervisors get their OpenStack role only where it is known to be read-only."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of servers and of the settings that they take from their site, with the real program and engine."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

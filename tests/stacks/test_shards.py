@@ -1,7 +1,5 @@
 """Tests of shard planning: the contents of each shard, and which digests a change affects."""
 
-from __future__ import annotations
-
 import copy
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of querying sites: error causes, fast failure of unreachable sites, and timeouts."""
 
-from __future__ import annotations
-
 import errno
 import socket
 import time

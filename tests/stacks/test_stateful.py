@@ -1,7 +1,5 @@
 """Tests of the table of stateful resource types."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that a site's Keystone domain and endpoint overrides reach the departments' objects and logins."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import closing

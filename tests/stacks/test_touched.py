@@ -1,7 +1,5 @@
 """Tests that the server changes predicted by an assessment match what the program and provider do."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

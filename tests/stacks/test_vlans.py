@@ -1,7 +1,5 @@
 """Tests of VLAN ids derived from the hash of a name."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

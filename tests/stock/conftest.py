@@ -1,7 +1,5 @@
 """The stock site, started once and left running; tests that use it run in its operator's network namespace."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Preflight names what a stock OpenStack lacks for a topology, before anything is created."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 

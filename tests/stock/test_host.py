@@ -1,7 +1,5 @@
 """Deploying, configuring and destroying a cloud with a real guest image on a stock OpenStack."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

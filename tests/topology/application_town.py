@@ -1,7 +1,5 @@
 """A valid topology with a managed and a self-managed application, which tests modify."""
 
-from __future__ import annotations
-
 import copy
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes modified copies of the Quanzhou topology, on which the design review is tested."""
 
-from __future__ import annotations
-
 import copy
 import json
 import shutil

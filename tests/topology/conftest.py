@@ -1,7 +1,5 @@
 """Fixtures shared by the topology tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import datetime
 from functools import cache

@@ -1,7 +1,5 @@
 """A cloud that has only existing servers, as `govcloud discover` drafts it, which tests modify."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A topology with three applications' databases and an external PostgreSQL server."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.playbooks.host.database.application_databases import build_topology

@@ -1,7 +1,5 @@
 """A small topology without findings that uses most keys, on which the security and operations review is tested."""
 
-from __future__ import annotations
-
 import copy
 import json
 from pathlib import Path

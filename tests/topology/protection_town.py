@@ -1,7 +1,5 @@
 """A cloud of three sites with shared services, to which tests add the applications of one department."""
 
-from __future__ import annotations
-
 import copy
 import json
 from pathlib import Path

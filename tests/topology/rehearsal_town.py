@@ -1,7 +1,5 @@
 """A small cloud of three sites that permits drills on production, for tests to modify."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Renames departments and applications in topology data, as an operator does in the file."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

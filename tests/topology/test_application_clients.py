@@ -1,7 +1,5 @@
 """An application that runs elsewhere gets its data and ingress rules, but no servers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each invalid topology in tests/bad yields the findings that its first line lists, with path and position."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

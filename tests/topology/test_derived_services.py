@@ -1,7 +1,5 @@
 """Tests of the services that the model derives from managed applications."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests that the example topologies other than Quanzhou match their published facts and work unchanged."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from pathlib import Path

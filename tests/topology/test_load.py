@@ -1,7 +1,5 @@
 """Tests that loading returns a cloud or findings with source positions, and never crashes."""
 
-from __future__ import annotations
-
 import copy
 import tempfile
 from pathlib import Path
@@ -37,7 +35,7 @@ def mutate(data: Any, path: tuple[Any, ...], kind: str, value: Any) -> None:
         for part in path[:-1]:
             data = data[part]
         old = data[path[-1]]
-    except (KeyError, IndexError, TypeError):
+    except KeyError, IndexError, TypeError:
         return
     if isinstance(data, str):
         return

@@ -5,8 +5,6 @@ use (library names and internal helpers that no public function accepts or retur
 and constants that no manual showed.
 """
 
-from __future__ import annotations
-
 import inspect
 from types import ModuleType
 

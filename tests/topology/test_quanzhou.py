@@ -1,7 +1,5 @@
 """Tests that the Quanzhou topology matches the real deployment and fits its own quotas and capacity."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections import Counter

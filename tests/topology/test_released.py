@@ -1,7 +1,5 @@
 """Tests that topologies which the first release accepted and built are still accepted."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests that the design review reports design mistakes and accepts harmless changes."""
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 from typing import Any

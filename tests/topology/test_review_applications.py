@@ -1,7 +1,5 @@
 """Tests that the design review treats a managed application as one application, not also as a service."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

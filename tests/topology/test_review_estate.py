@@ -1,7 +1,5 @@
 """Tests of the rules that compare a topology with its estate file, and of the addresses that it reserves."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import date

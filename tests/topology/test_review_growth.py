@@ -1,7 +1,5 @@
 """Tests that the work of validation grows linearly with the number of managed applications."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from pathlib import Path

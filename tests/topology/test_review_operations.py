@@ -1,7 +1,5 @@
 """Tests of the security and operations review: each rule reports its mistake and spares the nearest harmless case."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

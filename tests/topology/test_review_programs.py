@@ -1,7 +1,5 @@
 """Tests of the review rules that read a managed application's files and artifacts."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 from pathlib import Path

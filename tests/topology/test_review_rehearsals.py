@@ -1,7 +1,5 @@
 """Tests of the review rules for drills on production, and of the times at which drills may run."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests that secrets anywhere in a topology are found, and that no finding repeats them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

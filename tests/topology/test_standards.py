@@ -1,7 +1,5 @@
 """Tests of how the requirements of the standards are evaluated for services that keep data."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

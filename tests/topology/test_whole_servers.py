@@ -1,7 +1,5 @@
 """Tests of how existing and copied servers are reviewed, assessed and seen by the other users of applications."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A small, valid topology that tests use as a base and modify."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]

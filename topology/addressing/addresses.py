@@ -3,8 +3,6 @@
 The ledger is the file that records earlier address assignments, so that they stay stable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network

@@ -1,7 +1,5 @@
 """Reads and atomically writes the address ledger, the file next to a topology that keeps its addresses stable."""
 
-from __future__ import annotations
-
 import stat
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The validation rules for the address ledger, the file that records a topology's address assignments."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.diagnostics.rules import ValidationRule
 

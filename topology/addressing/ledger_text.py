@@ -1,7 +1,5 @@
 """Parses and renders the address ledger, the YAML file that records a topology's address assignments."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

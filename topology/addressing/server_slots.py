@@ -3,8 +3,6 @@
 The address ledger file records the slot for as long as the server exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Mapping, Sequence
 from hashlib import sha256
 from typing import NamedTuple

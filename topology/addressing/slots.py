@@ -4,8 +4,6 @@ A site's number selects its address block in each zone. A department's number (i
 block. The address ledger file records the numbers, so that they stay stable.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field

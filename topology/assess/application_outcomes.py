@@ -1,7 +1,5 @@
 """Predicts the outcome of failures for a department's application, which is down while any dependency is down."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 

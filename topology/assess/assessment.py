@@ -1,7 +1,5 @@
 """The resilience assessment of a cloud: which failures it survives, which it does not, and why."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

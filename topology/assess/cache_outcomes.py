@@ -1,7 +1,5 @@
 """Predicts where a cache serves after failures, and how soon. It holds no protected data, so no loss is graded."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from topology.assess.database_outcomes import DatabaseOutcome, FailureOutcome, Survival

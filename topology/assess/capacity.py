@@ -1,7 +1,5 @@
 """Resource usage per site, and whether the surviving sites have capacity for the servers of a failed site."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compares two revisions of a topology: failure grades, servers, subnets, resource usage and drills to repeat."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The components that can fail, such as sites, power feeds, links and hosts, and what their failures disconnect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Counts a cloud's single and double failures by grade, without enumerating every pair of hosts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 

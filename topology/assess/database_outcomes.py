@@ -1,7 +1,5 @@
 """The outcome of failures for a database: the new primary, whether an operator must act, outage and data loss."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from enum import IntEnum, StrEnum
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Serialises an assessment to JSON values, with texts in both languages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

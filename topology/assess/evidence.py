@@ -1,7 +1,5 @@
 """Drill results, supplied by the caller, that serve as evidence in an assessment."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Reports how single failures affect each tier's RTO and RPO, as findings that point to lines of the topology."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Grades the outcome of a failure against the RTO and RPO of the affected service or application."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from enum import IntEnum
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Display names for failed components and affected services."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from govcloud.text import Text, abbreviate_names

@@ -1,7 +1,5 @@
 """Lists what cannot be assessed from a topology, so that an omission is not mistaken for a pass."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text

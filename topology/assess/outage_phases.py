@@ -1,7 +1,5 @@
 """The consecutive parts (phases) of a predicted outage, such as lease expiry and promotion, and their durations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Predicts the outcome of failures for each kind of service, from its clients' point of view."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from topology.assess import outage_phases

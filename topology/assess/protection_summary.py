@@ -1,7 +1,5 @@
 """Summarises, in a few lines, the applications without verified disaster recovery protection."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from govcloud.text import Text

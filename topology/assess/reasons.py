@@ -1,7 +1,5 @@
 """Explains the outcome of a failure for one service or application in a sentence."""
 
-from __future__ import annotations
-
 from govcloud.text import NOTHING, Text
 from topology.assess.database_outcomes import DataLoss, FailureOutcome, Survival
 from topology.assess.grading import Grade, GradedOutcome

@@ -1,7 +1,5 @@
 """Grades every single and double failure that can affect a service or application, assuming the worst order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import combinations

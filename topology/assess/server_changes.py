@@ -1,7 +1,5 @@
 """The effect of a topology change on existing servers: which are created, deleted, replaced or restarted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 This differs from the loss of that host: the primary keeps its lease, unless a synchronous standby can be given it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The subjects of an assessment: each service, and each group of identically placed department applications."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The text summary of an assessment: how many failures are survived, which are not, and why."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from itertools import islice

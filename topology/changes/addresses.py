@@ -1,7 +1,5 @@
 """Finds the subnets, IP addresses, DNS names and ports that a topology change alters or removes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import IPv4Network
 

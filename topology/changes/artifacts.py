@@ -1,7 +1,5 @@
 """Finds the program artifacts whose URL and checksum do not change together, and missing new artifact files."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path, PurePosixPath

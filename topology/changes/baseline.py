@@ -1,7 +1,5 @@
 """Finds a cloud's topology at the base git revision, even if its files were renamed, moved, split or linked since."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -121,7 +119,7 @@ class _BaselineSearch:
             try:
                 copy = self._copy(path)
                 reading = read(copy) if copy else None
-            except (BaseUnavailable, InputInvalid):
+            except BaseUnavailable, InputInvalid:
                 if path == file:
                     raise
                 break

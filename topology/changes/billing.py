@@ -1,7 +1,5 @@
 """Finds changes that alter past bills, loosen a budget, or enlarge a request after its approval."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from decimal import Decimal
 

@@ -1,13 +1,11 @@
 """The input of the change review rules: two revisions of a topology, and the workloads that are in both."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property
 from pathlib import Path as FilePath
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from govcloud.text import NOTHING, Text
 from topology.addressing.addresses import AddressPlan
@@ -20,7 +18,6 @@ from topology.model import Cloud, Service, Site, Template
 from topology.review.context import ReviewContext
 from topology.review.program_lines import ProgramText, read_program_texts
 
-_Entry = TypeVar("_Entry")
 SHARP_CUT_FACTOR = 2
 """A size or quota that shrinks by this factor or more is reported as a sharp cut."""
 
@@ -160,7 +157,7 @@ class TopologyChange:
         return ((old, new) for old, new in pairs if old and new)
 
 
-def pair_entries(old: Mapping[str, _Entry], new: Mapping[str, _Entry]) -> Iterator[tuple[str, _Entry, _Entry]]:
+def pair_entries[Entry](old: Mapping[str, Entry], new: Mapping[str, Entry]) -> Iterator[tuple[str, Entry, Entry]]:
     """Yield the name, the old and the new value of each entry that is in both mappings."""
     return ((name, old[name], entry) for name, entry in new.items() if name in old)
 

@@ -1,7 +1,5 @@
 """Copies a topology and the files that it refers to out of the base git revision."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 

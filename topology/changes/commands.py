@@ -1,7 +1,5 @@
 """Finds new and changed commands. Their effect cannot be read from a topology, so a reviewer has to judge it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Finds the changes that stop a data flow, or that send more data than before."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

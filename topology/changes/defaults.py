@@ -1,7 +1,5 @@
 """Finds the settings of a deployed cloud that change because version 2.0 has other defaults than 1.1."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Finds what a change deletes or orphans: stacks, departments, servers, volumes, and applications' data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import NOTHING, Text

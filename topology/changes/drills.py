@@ -1,7 +1,5 @@
 """Finds the drills that a change removes, schedules less often, or makes less thorough."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Finds the changes that expose existing servers more widely, or that lock their users and operators out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import IPv4Network, collapse_addresses
 

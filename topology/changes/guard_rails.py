@@ -1,7 +1,5 @@
 """Finds the topology changes that loosen the limits on drills in production, or require drills less often."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import UTC, date, datetime, time, timedelta
 

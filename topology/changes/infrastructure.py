@@ -1,7 +1,5 @@
 """Finds the sites and links that a change makes less independent or less reliable."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 

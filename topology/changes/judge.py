@@ -1,7 +1,5 @@
 """Runs all review rules on a topology change, and converts their warnings to findings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Finds the changes to network flows that admit outsiders to existing servers, or that cut off existing clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from ipaddress import collapse_addresses
 

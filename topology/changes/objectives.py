@@ -1,7 +1,5 @@
 """Finds weakened objectives, replication, backups and verification of services and applications."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

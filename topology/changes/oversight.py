@@ -1,7 +1,5 @@
 """Finds weakened supervision, safety rules, preflight checks, alerts and audit logs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Finds the programs whose files stop using a value that the cloud supplies, such as a password or a folder's path."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

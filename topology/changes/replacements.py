@@ -1,7 +1,5 @@
 """Finds the topology changes that re-create servers or images, or that cannot be applied to a deployed cloud."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

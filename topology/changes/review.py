@@ -1,7 +1,5 @@
 """Reviews a topology's changes since a git revision, and applies the acknowledgements under `accepted`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from datetime import date

@@ -1,7 +1,5 @@
 """The review rules for a topology change, which run only with `--base`."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.diagnostics.findings import Severity
 from topology.diagnostics.rules import ValidationRule

@@ -1,7 +1,5 @@
 """Finds sharp cuts in servers, connection limits, storage limits, quotas and capacity, and undeclared size limits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Finds the changes that stop or weaken the copies of whole servers, or that let govcloud pause them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text, abbreviate_names

@@ -1,7 +1,5 @@
 """The validation checks that every topology must pass, one module per topic."""
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import Any
 

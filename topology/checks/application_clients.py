@@ -1,7 +1,5 @@
 """Checks that an application either has servers, or runs elsewhere and says where it connects from."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Checks of the entries under an application's `needs`: their form, service, storage name and connection limit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import PurePosixPath
 from zoneinfo import available_timezones

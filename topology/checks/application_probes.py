@@ -1,7 +1,5 @@
 """Checks that an application's probe (its end-to-end test) is runnable and would detect a lost record."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator, Mapping

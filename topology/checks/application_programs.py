@@ -1,7 +1,5 @@
 """Checks that a managed application's program does not use govcloud's own ports, paths, accounts or systemd units."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath

@@ -1,7 +1,5 @@
 """Helpers that build validation checks which run once for each department's application."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Checks of applications as a whole: their names, their DNS service and their dependencies on each other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

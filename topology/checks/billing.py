@@ -1,7 +1,5 @@
 """Checks that price lists are in order, that the owners form a tree, and that approvers exist."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Checks of data flows and waves: their databases exist, and each table has one writer."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Checks of departments: their site lists and the names of their servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

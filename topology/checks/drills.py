@@ -1,7 +1,5 @@
 """Checks of drills: their scenarios, the parameters that these require, and the time zone of their schedules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from zoneinfo import available_timezones
 

@@ -1,7 +1,5 @@
 """Detects input that is not exactly one topology: several clouds in a folder, or only part of a topology."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from itertools import chain, islice

@@ -1,7 +1,5 @@
 """Checks of external systems and network flows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Checks of managed applications that read files or run systemd-analyze: program files and job schedules."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime

@@ -4,8 +4,6 @@ Only the parser runs. Jinja's compiler, and `jinja2.meta` with it, evaluates con
 department's template use the controller's CPU and memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
@@ -45,7 +43,7 @@ def find_template_problems(content: bytes, values: Mapping[str, tuple[str, ...]]
     except TemplateSyntaxError as error:
         message = Text(f"the template has a syntax error: {error.message}", f"模板有语法错误：{error.message}")
         return [TemplateProblem(error.lineno, message, _ESCAPE_BRACES)]
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         message = Text(
             "the template is nested too deeply, or contains a number with too many digits", "模板嵌套过深，或数字过长"
         )

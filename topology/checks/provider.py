@@ -1,7 +1,5 @@
 """Checks of the resources that a site's provider supplies: external networks and images."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 

@@ -1,7 +1,5 @@
 """Checks that every name referenced in the topology is defined in it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from itertools import islice

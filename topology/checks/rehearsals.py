@@ -1,7 +1,5 @@
 """Predicts from the topology alone whether, and why, a declared drill would be refused on production."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text, abbreviate_names

@@ -1,7 +1,5 @@
 """Checks that each name in `renamed_from` belongs to only one department or application."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 

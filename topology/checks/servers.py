@@ -1,7 +1,5 @@
 """Checks of server definitions: flavors, images and placement."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import PurePosixPath
 

@@ -1,7 +1,5 @@
 """Checks of the dependencies between services."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text, abbreviate_names

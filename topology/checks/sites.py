@@ -1,7 +1,5 @@
 """Checks of sites and the links between them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Checks of existing projects and servers, and of the applications whose servers are copied whole."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Checks of network zones: their address ranges, their size and their use."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from ipaddress import IPv4Network
 

@@ -4,8 +4,6 @@ Rules name whole zones instead of the applications' subnets. Their number then d
 applications, and adding an application rarely changes the stack of the platform's department.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import IPv4Network
 

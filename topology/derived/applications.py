@@ -1,7 +1,5 @@
 """The departments' applications and their dependencies, with the cloud-wide names derived for them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Which databases of a topology are backed up, how often in full, and for how long."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from topology.derived.backup_sites import find_backup_sites

@@ -1,7 +1,5 @@
 """Finds the sites that may hold a database's backups: in another city, and at least its tier's `backup_km` away."""
 
-from __future__ import annotations
-
 from math import asin, cos, radians, sin, sqrt
 
 from govcloud.text import Text

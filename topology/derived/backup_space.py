@@ -1,7 +1,5 @@
 """Estimates the space that the backups of a database need in each repository."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import ceil
 

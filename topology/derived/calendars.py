@@ -1,7 +1,5 @@
 """Evaluates calendar expressions with `systemd-analyze` to find when and how often each fires."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Iterable, Mapping
@@ -46,7 +44,7 @@ def evaluate_schedules(
         done = subprocess.run(
             [*argv, *asked], capture_output=True, text=True, timeout=ANALYZE_TIMEOUT_S, check=False, env=environ
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     refused = set(_REFUSED.findall(done.stderr))
     accepted = [expression for expression in asked if expression not in refused]

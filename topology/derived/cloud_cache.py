@@ -1,16 +1,11 @@
 """Caches values that are derived from a whole cloud."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cache, lru_cache, partial, wraps
-from typing import Concatenate, ParamSpec, TypeVar
+from typing import Concatenate
 
 from topology.model import Cloud
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -21,7 +16,7 @@ class _CloudIdentity:
     cloud: Cloud = field(compare=False)
 
 
-def cache_per_cloud(derive: Callable[Concatenate[Cloud, P], T]) -> Callable[Concatenate[Cloud, P], T]:
+def cache_per_cloud[**P, T](derive: Callable[Concatenate[Cloud, P], T]) -> Callable[Concatenate[Cloud, P], T]:
     """Cache a function's results for the last two clouds, which covers both revisions of a change.
 
     Callers share a result, so they must not change it.

@@ -1,7 +1,5 @@
 """Resolves the source and target database of each data flow, and the database service that runs the flow."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

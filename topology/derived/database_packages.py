@@ -1,7 +1,5 @@
 """The Debian packages that a server needs to open the applications' PostgreSQL databases, or a backup of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from topology.model.applications import Need

@@ -1,7 +1,5 @@
 """Resolves service dependencies: which services of the cloud satisfy what a service's kind requires."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Computes the round-trip times between sites from the declared link latencies."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from itertools import combinations, product
 

@@ -1,7 +1,5 @@
 """Which databases must have every acknowledged write on disk at two sites."""
 
-from __future__ import annotations
-
 from topology.model import Cloud
 
 

@@ -1,7 +1,5 @@
 """The estate file: what `govcloud discover` found at each site. It lies beside the topology."""
 
-from __future__ import annotations
-
 import json
 import stat
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Derives how long and how much history each bucket and folder keeps, and which of an application's data has none."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from topology.derived.applications import DeclaredApplication, ResolvedNeed, list_applications

@@ -1,7 +1,5 @@
 """Derives the cloud's DNS domain, and unique server names that fit the length limit of a host name."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from topology.model import Cloud

@@ -1,7 +1,5 @@
 """Derives the names by which commands and reports refer to WAN links."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from topology.model import Cloud, Link

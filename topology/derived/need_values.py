@@ -1,7 +1,5 @@
 """The names of the variables that an application receives in its templates and from `govcloud app credentials`."""
 
-from __future__ import annotations
-
 from topology.derived.applications import DeclaredApplication, NeedKind
 
 APPLICATION_VALUE = "app"

@@ -1,7 +1,5 @@
 """Resolves the source and target of each network flow (an allowed connection), and derives its ingress rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from ipaddress import IPv4Network

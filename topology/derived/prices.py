@@ -1,7 +1,5 @@
 """The billed quantities (meters), their prices on a day, and the owners who pay. All arithmetic is exact."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Lists the drill faults that can be injected into production through SSH and Nova, and alternatives to the others."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Reads the folder of files that a managed application installs on its hosts."""
 
-from __future__ import annotations
-
 import codecs
 import os
 import re

@@ -1,7 +1,5 @@
 """Derives each application's disaster recovery protection: whether its data is replicated, backed up and probed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Derives how often each tier must have its failure drills repeated."""
 
-from __future__ import annotations
-
 from topology.model import Tier
 
 DEFAULT_INTERVAL_DAYS = {1: 365, 2: 365, 3: 180, 4: 180, 5: 90, 6: 90}

@@ -1,7 +1,5 @@
 """Evaluates the time windows in which a topology allows drills to inject faults into production."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Derives the workloads that a drill on production affects, their missing opt-ins, and the blackout periods."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, time

@@ -3,8 +3,6 @@
 A Cloud is keyed by permanent names. A declared rename therefore changes no key, and a missing key is a deletion.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The specification of a service kind: its dependencies, ingress rules, failure model and validation checks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module

@@ -1,7 +1,5 @@
 """The systemd units that a drill stops or freezes when it targets the service on a host."""
 
-from __future__ import annotations
-
 DATABASE_HOMES = {"patroni.service": "/var/lib/postgresql", "govcloud-mysql.service": "/var/lib/mysql"}
 """The unit of each database engine, and the directory on its data volume."""
 PROGRAM_SLICE = "govcloud-program.slice"

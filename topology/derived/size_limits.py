@@ -1,7 +1,5 @@
 """Derives the size limit of each database, bucket and folder, so that no single one can fill a shared service."""
 
-from __future__ import annotations
-
 from topology.derived.applications import ResolvedNeed
 from topology.derived.history import compute_store_capacity_gb
 from topology.model import Cloud, Service

@@ -1,7 +1,5 @@
 """Lease, election and health check timings, shared by host configuration and the failure assessment."""
 
-from __future__ import annotations
-
 from math import ceil
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Derives how each application with `protect` is copied: from where, how often, and how fast."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from topology.model import Application, Cloud

@@ -1,7 +1,5 @@
 """Validation findings: an error, warning or note about a topology, with its source position and a suggested fix."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any

@@ -1,7 +1,5 @@
 """The type of a review rule. Service kinds declare such rules, and `topology.review` runs them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Validation rules, each with an ID and a rationale, and the checks that find their violations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple

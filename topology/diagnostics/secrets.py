@@ -1,7 +1,5 @@
 """Finds passwords, tokens and private keys in text, so that messages can report them without revealing them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

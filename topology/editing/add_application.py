@@ -1,7 +1,5 @@
 """`govcloud app add`: adds an application to a topology, if the result is valid and within quota and capacity."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

@@ -1,7 +1,5 @@
 """Reads a ready-made application, a folder with `application.yaml` and `files/`, and adapts it to a cloud."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shlex

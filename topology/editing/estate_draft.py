@@ -1,7 +1,5 @@
 """Drafts a topology from the discovered estate, and adds newly found servers to an existing one."""
 
-from __future__ import annotations
-
 import math
 import re
 import unicodedata

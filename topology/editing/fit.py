@@ -1,7 +1,5 @@
 """Compares a new application's resource usage with the department's quota, site capacity and connection limits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """`govcloud init`: writes a commented starter topology."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

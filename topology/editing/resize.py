@@ -1,7 +1,5 @@
 """Writes new server sizes as a patch to the topology's files, which keeps their comments and formatting."""
 
-from __future__ import annotations
-
 import difflib
 import os
 from collections.abc import Iterator, Mapping

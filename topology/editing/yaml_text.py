@@ -3,8 +3,6 @@
 The functions expect text that the topology parser has accepted.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence

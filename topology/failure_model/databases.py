@@ -1,7 +1,5 @@
 """Models how a Patroni cluster reacts to failures by itself, based on measurements (docs/concepts/postgresql.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Models which hosts survive a set of failures, and which sites still reach an etcd quorum."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple

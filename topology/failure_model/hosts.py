@@ -1,7 +1,5 @@
 """Groups a service's servers by site and role, the units in which host failures are modelled."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A model holds server counts per site but not its owner's name, so identically placed services share one result.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from topology.failure_model.databases import DatabaseModel

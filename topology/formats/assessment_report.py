@@ -1,7 +1,5 @@
 """The result of `govcloud assess`: the assessment, the levels reached under the standards, and drill evidence."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property

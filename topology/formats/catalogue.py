@@ -1,7 +1,5 @@
 """All rules of the topology language by id."""
 
-from __future__ import annotations
-
 from topology.addressing.ledger_rules import LEDGER_RULES
 from topology.changes.rules import CHANGE_RULES
 from topology.checks import CHECK_RULES

@@ -1,7 +1,5 @@
 """`validate --base`: the findings that a change introduced and those that it fixed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

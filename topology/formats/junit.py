@@ -1,7 +1,5 @@
 """Renders findings as JUnit XML, which CI servers show as test results."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from typing import NamedTuple

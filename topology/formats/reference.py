@@ -1,7 +1,5 @@
 """Generates the Markdown reference of the topology language from the model and the rule tables."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from enum import Enum

@@ -1,7 +1,5 @@
 """Renders validation results as text, JSON values and JUnit test suites."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any

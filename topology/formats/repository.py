@@ -1,7 +1,5 @@
 """Converts file paths to repository-relative paths, which GitHub and GitLab need to annotate a finding."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

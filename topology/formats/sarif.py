@@ -1,7 +1,5 @@
 """Renders findings as a SARIF 2.1.0 log, which GitHub and GitLab show as annotations on a change."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

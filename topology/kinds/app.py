@@ -1,7 +1,5 @@
 """The `app` service kind: stateless application servers that store their data in a database."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text

@@ -3,8 +3,6 @@
 A topology cannot declare a service of this kind. The model derives one from each application that has a `program`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """The `dns` service kind: DNS (GSLB) for applications, and on the same servers each site's database proxy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The `etcd` service kind: the cluster whose quorum decides which database node is primary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import combinations
 

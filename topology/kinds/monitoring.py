@@ -1,7 +1,5 @@
 """The `monitoring` service kind: each server collects the metrics and logs of every host, and sends alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import takewhile
 

@@ -1,7 +1,5 @@
 """The `mysql` service kind: single-primary Group Replication, with one member at each of three sites."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """The `object-store` service kind: S3 storage with one replica per site, and the target of database backups."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The `postgresql` service kind: Patroni clusters, synchronous within the city, with standbys at DR sites."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The `redis` service kind: one server for each application's cache on three hosts, with Sentinel."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from zlib import crc32
 

@@ -1,7 +1,5 @@
 """The `repository` service kind: the package repository and NTP server for all hosts of the cloud."""
 
-from __future__ import annotations
-
 from topology.derived.service_kind import HOSTS, MANAGEMENT, KindIngressRule, ServiceKindSpec
 
 KIND = ServiceKindSpec(

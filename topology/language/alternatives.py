@@ -1,7 +1,5 @@
 """Suggests the topology's equivalent for products and terms that it does not support, such as `mysql` or `nfs`."""
 
-from __future__ import annotations
-
 import re
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the objects and keys that describe a department's application."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.language.rehearsal_descriptions import CONSENT_KEY_DESCRIPTION
 

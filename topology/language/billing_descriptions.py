@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the objects and keys for prices, owners and demand requests."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 _TITLE = Text("The name shown in reports.", "报表中显示的名称。")

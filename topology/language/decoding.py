@@ -1,7 +1,5 @@
 """Decodes the bytes of a topology file, and detects wrong encodings, invisible characters and merge conflicts."""
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 from json import detect_encoding

@@ -1,7 +1,5 @@
 """English and Chinese descriptions of every topology object and key, for the JSON Schema and the reference."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.language.application_descriptions import APPLICATION_KEY_DESCRIPTIONS, APPLICATION_OBJECT_DESCRIPTIONS
 from topology.language.billing_descriptions import (

@@ -1,7 +1,5 @@
 """The scenarios that a topology's drills may use, with the keys that each requires and the levels it supports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 TEST_FAILOVER = "test-failover"

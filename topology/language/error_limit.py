@@ -1,7 +1,5 @@
 """Stops the validation of a large topology at its first errors, because collecting a million takes gigabytes."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

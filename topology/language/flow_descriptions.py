@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the objects and keys for external systems and network flows."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 _TITLE = Text("The display name.", "显示名称。")

@@ -1,7 +1,5 @@
 """Introspects the topology model to find which object type belongs at which path."""
 
-from __future__ import annotations
-
 import types
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date

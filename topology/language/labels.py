@@ -1,7 +1,5 @@
 """Display labels for verdicts and fault targets, shared by all commands and reports."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 VERDICTS: dict[str, Text] = {

@@ -1,7 +1,5 @@
 """Merges the files of a topology folder by joining top-level sections of the same name."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The descriptions of a MySQL service's own keys, for the schema and the language reference."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 MYSQL_OBJECT_DESCRIPTIONS = {

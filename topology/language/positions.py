@@ -1,7 +1,5 @@
 """The source position of each key and value of a topology."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property

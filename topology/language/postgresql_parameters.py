@@ -1,7 +1,5 @@
 """Which PostgreSQL parameters a topology may set, and the connection limits that follow from a service."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,16 +1,13 @@
 """Keeps what a command first read of a topology and of the files that it names, so that later edits cannot reach it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial, wraps
 from pathlib import Path
-from typing import Any, TypeVar, TypeVarTuple
+from typing import Any, TypeVarTuple
 
 from govcloud.errors import InputInvalid
 
-Result = TypeVar("Result")
 Arguments = TypeVarTuple("Arguments")
 _scopes: list[dict[tuple[object, ...], tuple[Callable[[], Any], Any]]] = []
 """The reader and first result of each input. It is no context variable, because a command's threads must share it."""
@@ -26,7 +23,7 @@ def freeze_inputs() -> Iterator[None]:
         _scopes.pop()
 
 
-def read_once(read: Callable[[*Arguments], Result]) -> Callable[[*Arguments], Result]:
+def read_once[*Arguments, Result](read: Callable[[*Arguments], Result]) -> Callable[[*Arguments], Result]:
     """Decorate a function that reads files and returns an immutable value, or raises InputInvalid."""
 
     @wraps(read)
@@ -58,7 +55,7 @@ def have_inputs_changed() -> bool:
     return any(_describe(_attempt(call)) != _describe(first) for one in _scopes[-1:] for call, first in [*one.values()])
 
 
-def _attempt(call: Callable[[], Result]) -> Result | InputInvalid:
+def _attempt[Result](call: Callable[[], Result]) -> Result | InputInvalid:
     try:
         return call()
     except InputInvalid as error:

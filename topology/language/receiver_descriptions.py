@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the receivers of alerts."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 RECEIVER_OBJECT_DESCRIPTIONS: dict[str, Text] = {

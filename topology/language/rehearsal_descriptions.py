@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the objects and keys that permit drills on production."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 CONSENT_KEY_DESCRIPTION = Text(

@@ -1,7 +1,5 @@
 """Reads the files of a git repository as they were at the base revision of a change."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence

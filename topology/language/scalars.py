@@ -1,7 +1,5 @@
 """Resolves unquoted YAML scalars, and flags those that YAML parsers interpret differently."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

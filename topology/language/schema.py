@@ -1,7 +1,5 @@
 """The JSON Schema of the topology language, for completion and checks in editors."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from ipaddress import IPv4Network

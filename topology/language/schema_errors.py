@@ -1,7 +1,5 @@
 """Converts pydantic validation errors into findings, and builds a partial cloud without the invalid entries."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -434,7 +432,7 @@ def _remove(data: Any, path: Path) -> None:
     for part in path[:-1]:
         try:
             data = data[part]
-        except (KeyError, IndexError, TypeError):
+        except KeyError, IndexError, TypeError:
             return
     if isinstance(data, dict):
         data.pop(path[-1], None)

@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the topology keys of sites and links."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 _TITLE = Text("The display name.", "显示名称。")

@@ -1,7 +1,5 @@
 """Finds the files that belong to a topology and reads them within size limits."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import stat

@@ -1,7 +1,5 @@
 """Suggests the closest known word for a misspelt one."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Source positions in a topology together with the raw text of its files, including comments."""
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

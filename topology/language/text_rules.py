@@ -1,7 +1,5 @@
 """The validation rules for the YAML text of a topology, which apply before the model is checked."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.diagnostics.findings import Severity
 from topology.diagnostics.rules import ValidationRule

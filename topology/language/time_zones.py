@@ -1,7 +1,5 @@
 """Applies a cloud's time zone to times and to systemd calendar expressions."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
@@ -11,7 +9,7 @@ from topology.model import Cloud
 def find_time_zone(name: str) -> ZoneInfo | None:
     try:
         return ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Detects common YAML typos for which the parser reports the wrong line or no error at all."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

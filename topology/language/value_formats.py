@@ -1,7 +1,5 @@
 """Explains the text formats of the topology language in words, for values whose regular expression is hard to read."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """English and Chinese descriptions of the objects and keys that protect whole servers."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 
 WHOLE_SERVER_OBJECT_DESCRIPTIONS: dict[str, Text] = {

@@ -1,7 +1,5 @@
 """Parses YAML text into plain data, recording the position of every key and value and enforcing size limits."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The topology model: one government cloud as frozen, typed data."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from ipaddress import IPv4Network, collapse_addresses
 from pathlib import Path

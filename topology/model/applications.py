@@ -1,7 +1,5 @@
 """The topology model of a department's application: its dependencies (`needs`), program and probe."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Annotated, Literal
 

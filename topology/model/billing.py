@@ -1,7 +1,5 @@
 """The part of the topology model that describes prices, the owners who pay, and requests for more resources."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Annotated, Any
 

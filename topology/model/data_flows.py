@@ -1,7 +1,5 @@
 """The topology model of data flows and migration waves."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated
 

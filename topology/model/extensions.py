@@ -1,7 +1,5 @@
 """The PostgreSQL extensions that an application may ask for. None of them reaches files, programs or the network."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The topology model of external systems, and of the network flows that tenants and those systems may use."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, StringConstraints, WithJsonSchema

@@ -1,7 +1,5 @@
 """The topology model of a cloud's governance: separation of duties, safety rules, drills and accepted warnings."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """Where a monitoring service sends its alerts."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import Field, StringConstraints

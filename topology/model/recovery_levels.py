@@ -1,7 +1,5 @@
 """The six levels of GB/T 20988, from the 2007 edition, because the text of the current one was not accessible."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from govcloud.text import Text

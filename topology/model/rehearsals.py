@@ -1,7 +1,5 @@
 """The part of the topology model that permits drills on production: when they may run, and who has opted in."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, get_args
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The platforms that service hosts can run: Debian releases, oldest first, with their versions, and processors."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 Suite = Literal["bookworm", "trixie"]

@@ -3,8 +3,6 @@
 The name that it was first deployed with is its *permanent name*. Its key in the topology today is its *current name*.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The part of the topology model that describes sites and the links between them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import StrEnum
 from typing import Annotated, Literal

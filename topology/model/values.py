@@ -1,7 +1,5 @@
 """The typed scalars of the topology language: names, titles, durations, networks, ports."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from ipaddress import IPv4Address, IPv4Network

@@ -1,7 +1,5 @@
 """The part of the topology model that protects whole servers, whatever runs in them."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import StringConstraints

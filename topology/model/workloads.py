@@ -1,7 +1,5 @@
 """What runs in a cloud: shared services, departments, and the templates of their servers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Literal
 

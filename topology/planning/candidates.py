@@ -1,7 +1,5 @@
 """The plans that could recover a database, and the order in which they are tried: the newest copy comes first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple

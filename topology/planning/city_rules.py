@@ -1,7 +1,5 @@
 """Plans within the two same-city sites: switchover, failover, restoring redundancy, and single-site takeover."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The observed state of one database service across its sites. Any observation may be unknown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime

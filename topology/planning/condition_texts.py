@@ -1,7 +1,5 @@
 """Describes the unmet preconditions of a plan step, for refusal messages."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.planning import predicates
 from topology.planning.cluster_state import ClusterState, Tristate

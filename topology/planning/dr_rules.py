@@ -1,7 +1,5 @@
 """Plans that move a database's primary between the city (the two same-city active sites) and the DR site."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

@@ -3,8 +3,6 @@
 It stops only that database's other servers, so the other services and the sites' links stay as they are.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

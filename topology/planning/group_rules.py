@@ -1,7 +1,5 @@
 """The plan steps for a database whose members elect the primary themselves and rejoin through their own agents."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

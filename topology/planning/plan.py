@@ -1,7 +1,5 @@
 """Builds failover and recovery plans from the observed cluster state. Pure: no I/O and no clock."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from topology.planning import city_rules, dr_rules, forced_rules, return_rules

@@ -1,7 +1,5 @@
 """Three-valued conditions on the cluster state, used as preconditions and completion checks of plan steps."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from topology.planning.cluster_state import (

@@ -1,7 +1,5 @@
 """Diagnoses a service from its observed state and selects a recovery plan. Pure: no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 

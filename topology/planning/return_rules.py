@@ -1,7 +1,5 @@
 """Plans that bring a database back to the active sites when a move to or from the DR site cannot be completed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The definitions of steps that several failover and recovery plans share, such as fencing a site."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

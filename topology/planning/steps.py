@@ -1,7 +1,5 @@
 """The building blocks of a plan: step rules with a precondition, a completion check and a predicted duration."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Accepted findings: warnings that the topology waives, each with a reason and an expiry date."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import NamedTuple

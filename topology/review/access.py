@@ -1,7 +1,5 @@
 """Review rules for operator access and oversight: management networks, logins, roles, keys and drill evidence."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Review rules for the departments' applications: their data is protected and fits, and users can reach them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The review rule that `govcloud bundle` can fetch the artifacts of managed applications, now and in the future."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Review rules that compare the yearly cost of each owner's declared resources with its budget."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from datetime import date

@@ -1,7 +1,5 @@
 """Review rules for capacity: quotas, site resources (also after a site is lost) and IP addresses."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import IPv4Network

@@ -1,7 +1,5 @@
 """Lists the command lines in a topology: hooks, jobs, probe steps and power control."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

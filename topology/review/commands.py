@@ -1,7 +1,5 @@
 """Review rules for the commands of hooks, jobs, probes and power control."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

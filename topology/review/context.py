@@ -1,7 +1,5 @@
 """The input of review rules: the cloud, the servers it declares, and facts gathered on this machine."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Names say nothing about the value of data, so only the statement and the application's declared `needs` count.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

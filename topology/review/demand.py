@@ -1,7 +1,5 @@
 """Adds the demand requests to the declared resources, and compares the sum with each site's capacity."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from typing import NamedTuple

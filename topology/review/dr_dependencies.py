@@ -1,7 +1,5 @@
 """Review rules that find a DR site's dependencies on the active sites, which are down when it takes over."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Review rules for the drill programme: it measures RTO and RPO, is feasible, and limits the impact on users."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 from itertools import pairwise

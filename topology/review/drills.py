@@ -1,7 +1,5 @@
 """Review rules for drills: schedules are valid, do not overlap, and have a long enough window."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from itertools import islice, pairwise

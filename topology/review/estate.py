@@ -1,7 +1,5 @@
 """Review rules that compare a topology with the estate file. None is an error, because that file may be out of date."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping

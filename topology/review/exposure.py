@@ -1,7 +1,5 @@
 """Review rules for exposure: only web servers face the internet, and data stays in the zones meant for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Reviews of unattended failover: whether `failover: fast` can work, and whether an RTO allows for the lease."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

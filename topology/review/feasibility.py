@@ -1,7 +1,5 @@
 """Review rules for RTOs and RPOs that the declared backups and servers cannot support."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Distinguishes internet addresses and host names from those inside a government network."""
 
-from __future__ import annotations
-
 import re
 from ipaddress import IPv4Address, IPv4Network
 from itertools import chain

@@ -1,7 +1,5 @@
 """Inspects the image files that a topology names, by content rather than by file name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -40,5 +38,5 @@ def _inspect_file(path: Path, folder: Path) -> ImageFile:
             return ImageFile(is_readable=False, outside=outside)
         with real.open("rb") as stream:
             return ImageFile(is_readable=True, outside=outside, qcow2=stream.read(len(QCOW2_MAGIC)) == QCOW2_MAGIC)
-    except (OSError, RuntimeError):
+    except OSError, RuntimeError:
         return ImageFile(is_readable=False)

@@ -1,7 +1,5 @@
 """Review rules for sites and links that are declared as independent or redundant but can fail together."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from itertools import combinations

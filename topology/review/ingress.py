@@ -1,7 +1,5 @@
 """Review rules for ingress rules (`openings`): nothing is exposed too widely, and required traffic is allowed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Review rules for impractical limits and timeouts, hosts that all sites depend on, and unusable image files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 

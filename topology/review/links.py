@@ -1,7 +1,5 @@
 """Review rules for WAN links, power and cities: no shared points of failure, and adequate latency and bandwidth."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from heapq import nlargest

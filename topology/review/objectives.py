@@ -1,7 +1,5 @@
 """Review rules that compare RTO and RPO objectives with the replication and dependencies meant to achieve them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import combinations
 

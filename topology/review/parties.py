@@ -1,7 +1,5 @@
 """Review rules for separation of duties, and for names that collide with existing accounts or projects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text

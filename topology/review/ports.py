@@ -1,7 +1,5 @@
 """The default ports of databases, middleware and admin tools, which must not be open to everyone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from topology.model import Opening

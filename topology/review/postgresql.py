@@ -1,7 +1,5 @@
 """Review rules for PostgreSQL settings that the declared servers cannot support."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Parses the files of managed applications into lines and settings, for the review rules that search them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The review rule for the systemd units and cron files of managed applications: a program does not run as root."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Review rules that find dependencies on the internet, which the cloud's hosts cannot reach."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from urllib.parse import urlsplit

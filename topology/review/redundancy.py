@@ -1,7 +1,5 @@
 """Review rules for redundancy: workloads survive the loss of a site or city, and backups have enough space."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 They are review rules and not load-time checks, so that a mistake never keeps `recover` from loading the topology.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 

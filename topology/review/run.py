@@ -1,7 +1,5 @@
 """Runs all review rules on a valid topology."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime

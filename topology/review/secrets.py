@@ -1,7 +1,5 @@
 """Review rules that find secrets in a topology's values, comments and program files, without quoting them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """Review rules for whole-server copies: they keep their RPO, can be tested, and fit their target."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from math import ceil

@@ -1,7 +1,5 @@
 """Tests of whether a service or application meets a GB/T standard's requirement after sites are lost."""
 
-from __future__ import annotations
-
 from topology.assess.database_outcomes import DataLoss, Survival
 from topology.assess.grading import GradedOutcome
 from topology.assess.subjects import APPLICATION, AssessedSubject

@@ -1,7 +1,5 @@
 """GB/T 20988: the requirements of each disaster recovery level."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from govcloud.text import Text

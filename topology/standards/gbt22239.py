@@ -1,7 +1,5 @@
 """GB/T 22239 (等保): its backup and recovery requirements, as far as a topology can show compliance."""
 
-from __future__ import annotations
-
 from govcloud.text import Text
 from topology.model.recovery_levels import StandardSource
 from topology.standards.criteria import fails_over_in_real_time, is_replicated, recovers_automatically

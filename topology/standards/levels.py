@@ -1,7 +1,5 @@
 """Compares the GB/T 20988 level that each tier claims with the level that its topology supports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import NamedTuple

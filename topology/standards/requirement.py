@@ -1,7 +1,5 @@
 """A requirement of a standard: its text, its source, and how an assessment evaluates it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Checks before a drill on production that the surviving servers have enough capacity and current replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from dr_drills.drills.resolution import PlannedFault

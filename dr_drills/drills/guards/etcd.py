@@ -1,7 +1,5 @@
 """Refuses a planned switchover while etcd's members differ, because they may then disagree about the primary."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from govcloud.errors import GateRefused

@@ -1,7 +1,5 @@
 """Decides whether a drill may start, by checking opt-ins, windows, blackouts, capacity, data loss and `drill stop`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Finds the drills that are running or unfinished on any operator's machine, so that `drill stop` can wait."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator, Mapping
@@ -122,7 +120,7 @@ def _list_unfinished_runs(
         first = etcd.get_key(build_event_key(run, 0))
         try:
             is_recovery = first is not None and _is_recovery(json.loads(first.text)["data"])
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             is_recovery = False
         yield run, (is_recovery, heads[run].revision)
 
@@ -130,5 +128,5 @@ def _list_unfinished_runs(
 def _is_recovery(facts: Mapping[str, Any]) -> bool:
     try:
         return facts["script"]["scenario"]["mends"] is True
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return False

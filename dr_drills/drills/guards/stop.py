@@ -1,7 +1,5 @@
 """Implements `drill stop`: asks all drills to stop and waits for them. Needs neither the drill lock nor SSH."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass

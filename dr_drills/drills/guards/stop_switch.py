@@ -5,8 +5,6 @@ while any request has not been lifted. The records in etcd and on operators' mac
 order, without comparing clocks.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import time
@@ -75,7 +73,7 @@ class StopRequest:
         try:
             data = json.loads(text)
             return cls(request_id, *(make_printable(str(data[key])) for key in ("operator", "host", "at", "reason")))
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             return cls(request_id, "?", "?", "?", "")
 
     def describe(self) -> Text:

@@ -1,7 +1,5 @@
 """Looks up drill scenarios by name, and loads their files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The faults that a drill can inject: their exact effect, their possible targets, and how each is healed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal, Protocol
 

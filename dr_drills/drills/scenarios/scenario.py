@@ -1,7 +1,5 @@
 """The schema of a scenario file: which faults to inject, how the cloud recovers, and the expected outcome."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Annotated, Literal, Self
 

@@ -1,7 +1,5 @@
 """Approval files, in which a second person signs a plan that may lose data, and the checks of their validity."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from contextlib import suppress

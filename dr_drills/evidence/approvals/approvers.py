@@ -1,7 +1,5 @@
 """The approvers list (OpenSSH allowed_signers format): who may approve, with which key, until when."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Iterator
 from dataclasses import dataclass

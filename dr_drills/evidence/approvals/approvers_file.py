@@ -3,8 +3,6 @@
 The signature is required only if the topology gives a key for that organisation (`duties.supervise`).
 """
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 Two people must authorise this with their signatures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Finds all account names and SSH keys of the operator, so that the operator cannot approve their own plan."""
 
-from __future__ import annotations
-
 import getpass
 import os
 import pwd

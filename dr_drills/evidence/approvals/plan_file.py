@@ -1,7 +1,5 @@
 """Plan files, from which an approver reads a plan and its possible loss without access to the cloud."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

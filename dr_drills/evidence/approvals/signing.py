@@ -1,7 +1,5 @@
 """Signs and verifies statements with `ssh-keygen -Y`. The key may be on disk, in an agent or on a hardware token."""
 
-from __future__ import annotations
-
 import codecs
 import re
 import shlex
@@ -107,5 +105,5 @@ def compute_fingerprint(public: str) -> str | None:
     parts = public.split()
     try:
         return "SHA256:" + b64encode(sha256(b64decode(parts[1], validate=True)).digest()).decode().rstrip("=")
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         return None

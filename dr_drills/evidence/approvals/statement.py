@@ -1,7 +1,5 @@
 """The statement that an approver signs: who approves which plan for which topology, and when."""
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

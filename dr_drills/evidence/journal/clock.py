@@ -1,7 +1,5 @@
 """The clocks of a drill's journal: monotonic time for durations and UTC for timestamps."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The controller's client for an etcd cluster, with failover between members and reads of many keys."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

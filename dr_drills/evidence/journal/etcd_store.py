@@ -3,8 +3,6 @@
 Every write checks the drill lock, an etcd key that lets only one govcloud process (the controller) run a drill.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterable, Iterator, Sequence

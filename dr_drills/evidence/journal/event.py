@@ -1,7 +1,5 @@
 """Journal events. Each is one line of canonical JSON with the digest of the previous line, forming a hash chain."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable, Mapping

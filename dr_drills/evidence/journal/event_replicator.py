@@ -1,7 +1,5 @@
 """Replicates a drill's journal to the sites' shared etcd in a background thread, so the drill rarely has to wait."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Reads the failover agents' records from etcd, and lets the agents fail over automatically during a drill."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any
@@ -50,6 +48,6 @@ def read_failover_events(etcd: EtcdClient) -> Iterator[dict[str, Any]]:
     for entry in etcd.get_prefix(f"/govcloud/failover/{etcd.name}/events/"):
         try:
             event = dict(json.loads(entry.text))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             event = {}  # A damaged record still shows that a failover happened.
         yield {"service": etcd.name, **{name: event.get(name) for name in EVENT_FIELDS}}

@@ -1,7 +1,5 @@
 """A drill's write-ahead journal: hash-chained events from one writer, each synced to disk before its action starts."""
 
-from __future__ import annotations
-
 import hashlib
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence

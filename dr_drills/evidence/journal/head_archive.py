@@ -4,8 +4,6 @@ The drill operator can add heads but not modify them, so the archives reveal a j
 head is a new object whose name contains the run, the sequence number and the digest.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

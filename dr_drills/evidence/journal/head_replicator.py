@@ -3,8 +3,6 @@
 Background threads do the copying, so an unreachable site never blocks the drill.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 from collections.abc import Mapping, Sequence

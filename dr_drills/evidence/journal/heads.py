@@ -1,7 +1,5 @@
 """Reads and writes journal heads (the last event's sequence number and digest), locally and off-site."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

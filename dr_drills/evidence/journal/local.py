@@ -1,7 +1,5 @@
 """Stores a run's journal in a locked local file, synced to disk after each write. Used with or without etcd."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Identifies the process that holds a cloud's drill lock, to name it in errors and to detect that it has died."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import os
@@ -47,7 +45,7 @@ class DrillLockHolder:
         """Parse the value of the lock key; return None if it is malformed."""
         try:
             return cls(**json.loads(text))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return None
 
     def text(self) -> str:

@@ -1,7 +1,5 @@
 """Merges the local and the etcd copy of a journal to decide which events a resumed run continues from."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Off-site copies of a drill's journal: all events in the sites' shared etcd, and the last event's hash elsewhere."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Verifies a journal's integrity: detects events that were changed, removed, reordered, added or replaced."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The pass/fail rules for applications in a drill. Each application is checked against its tier's RTO and RPO."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Builds the JSON report of a drill or incident from its journal events. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Computes the longest outage in a drill, its lower and upper bound, and the total of all outages."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 

@@ -3,8 +3,6 @@
 Consecutive requests (attempts) with the same outcome are merged into one segment of the row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 

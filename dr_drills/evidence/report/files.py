@@ -1,7 +1,5 @@
 """Writes the report files of a run next to its journal, and verifies them against that journal."""
 
-from __future__ import annotations
-
 import hashlib
 import html
 import json
@@ -129,7 +127,7 @@ def derive_stored_report(folder: Path) -> dict[str, Any]:
     try:
         stored = json.loads((folder / REPORT_JSON).read_bytes())
         copies, revision = _list_head_copies(stored), _choose_revision(stored, record)
-    except (OSError, ValueError, TypeError, KeyError, RecursionError):
+    except OSError, ValueError, TypeError, KeyError, RecursionError:
         return derive_report(folder)
     return derive_report(folder, copies, revision=revision)
 
@@ -231,7 +229,7 @@ def _verify_report_files(folder: Path, head: JournalHead, record: RunRecord) -> 
         document = json.loads((folder / REPORT_JSON).read_text(encoding="utf-8"))
         copies, revision = _list_head_copies(document), _choose_revision(document, record)
         page = (folder / REPORT_HTML).read_text(encoding="utf-8") if (folder / REPORT_HTML).is_file() else None
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         yield _build_failure(
             "V11", f"{REPORT_JSON} or {REPORT_HTML} cannot be read", f"{REPORT_JSON} 或 {REPORT_HTML} 无法读取"
         )
@@ -287,7 +285,7 @@ def list_different_facts(stored: Mapping[str, Any], derived: Mapping[str, Any]) 
     """
     try:
         return list(_find_differences(_extract_facts(stored), _extract_facts(derived), ()))
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return ["reasons or chain"]
 
 

@@ -1,7 +1,5 @@
 """Reads past drill and restore reports, to predict step durations and to show drill results in `govcloud assess`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
@@ -57,7 +55,7 @@ def _read_reports(paths: Iterable[Path]) -> Iterator[Mapping[str, Any]]:
     for path in paths:
         try:
             document = json.loads(path.read_text(encoding="utf-8"))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue
         if isinstance(document, dict):
             yield document

@@ -5,8 +5,6 @@ still worked, and the first time at which an operator's command saw it down. A r
 failure makes these bounds wide, and the hosts that return later narrow them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Judges an incident by the users' outage and data, because the test clients started only after the failure."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 

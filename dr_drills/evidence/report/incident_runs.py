@@ -3,8 +3,6 @@
 The first event of a later run repeats the evidence of the earlier runs, so that every report needs only one journal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from enum import StrEnum

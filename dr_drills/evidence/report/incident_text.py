@@ -1,7 +1,5 @@
 """The sentences of an incident report, which the terminal, the HTML page and the papers share."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Prometheus metrics for the latest drill of each scenario and the latest restore rehearsal of each database."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Renders a report as one self-contained HTML page in Chinese and English, without scripts or external resources."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

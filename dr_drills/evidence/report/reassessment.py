@@ -1,7 +1,5 @@
 """Finds where today's rules judge a run differently from its stored report. This says nothing about integrity."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Extracts from a drill's journal events its phases, faults, steps, approvals and measurements, for the report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

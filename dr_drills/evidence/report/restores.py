@@ -1,7 +1,5 @@
 """Builds the report of a restore or a restore rehearsal from its journal events. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The result of one verdict rule."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from govcloud.text import Text

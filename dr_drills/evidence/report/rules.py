@@ -1,7 +1,5 @@
 """The rules that decide a drill's verdict. Each checks one requirement against the recorded run."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

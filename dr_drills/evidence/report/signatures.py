@@ -1,7 +1,5 @@
 """Verifies the approvals in a journal: their signatures, and that each signer was on the signed approvers list."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress

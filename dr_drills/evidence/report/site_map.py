@@ -1,7 +1,5 @@
 """Lays out the report's site map: the sites, the WAN links between them, and which of them a drill's faults hit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from math import hypot

@@ -1,7 +1,5 @@
 """Lays out the report's timeline: phases, faults and each client's outcomes as bars on a shared time axis."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,10 +1,9 @@
 """Builds the report of a failover, failback or fence of whole servers from its journal events. No I/O.
 
-The time of a lost server's last write is unknown. It lies between the newest point that was made while the server ran, and the
-time by which the server was known to be off. An API that stops answering proves nothing: the guests may still run.
+The time of a lost server's last write is unknown. It lies between the newest point that was made while the server ran,
+and the time by which the server was known to be off. An API that stops answering proves nothing: the guests may still
+run.
 """
-
-from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The Chinese and English labels of the HTML report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Turns one of a database's two Patroni clusters, running or stopped, into a standby cluster of the other."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Saves the transactions that the new primary lacks, before a failback or a take-back rewinds the old servers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from functools import partial

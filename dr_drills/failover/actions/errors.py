@@ -1,7 +1,5 @@
 """Errors that a failover action raises when it is certain that the action changed nothing."""
 
-from __future__ import annotations
-
 from govcloud.errors import GateRefused
 
 

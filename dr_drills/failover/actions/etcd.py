@@ -1,7 +1,5 @@
 """Restores etcd after a loss of quorum: forces a single-member cluster, then wipes and re-adds the other members."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from dr_drills.failover.actions.errors import Refused

@@ -1,7 +1,5 @@
 """Fences a site by blocking its traffic at every other site, and lifts the fence again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 

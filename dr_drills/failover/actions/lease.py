@@ -1,7 +1,5 @@
 """Moves the Patroni leader lease from a lost or stalled primary to a standby in one etcd transaction."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Switches over, promotes and demotes clusters through Patroni's REST API, using a client certificate and password."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from http import HTTPStatus

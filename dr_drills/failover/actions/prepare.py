@@ -1,7 +1,5 @@
 """Prepares a planned switchover while the primary still serves, so that the outage is short at any database size."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

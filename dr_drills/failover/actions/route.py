@@ -1,7 +1,5 @@
 """Switches the database proxies between the active sites' Patroni cluster and the DR site's cluster."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from dr_drills.failover.actions.tools import ActionTools

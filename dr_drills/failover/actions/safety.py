@@ -1,7 +1,5 @@
 """Safety invariants that are checked before and after the steps of every plan, mainly to prevent split-brain."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from govcloud.text import Text

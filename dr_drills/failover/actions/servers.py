@@ -1,7 +1,5 @@
 """Stops, starts and wipes database servers over SSH."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Detects whether the active sites and the DR site have diverged, by comparing PostgreSQL timeline history files."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """The context passed to each failover action: the database service, host access, and earlier steps' results."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

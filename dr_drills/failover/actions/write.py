@@ -1,7 +1,5 @@
 """Verifies that a database acknowledges writes, with a test write through a proxy that leaves no row behind."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import partial

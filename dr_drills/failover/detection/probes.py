@@ -1,7 +1,5 @@
 """Builds the observers that probe whether a site is reachable: from this machine, from a host, or through a proxy."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 

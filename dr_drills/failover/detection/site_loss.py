@@ -1,7 +1,5 @@
 """Decides whether a site is lost: observers in two locations must find it unreachable, and none may reach it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any

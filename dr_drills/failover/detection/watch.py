@@ -1,7 +1,5 @@
 """Probes sites continuously from several locations, with one thread per observer."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ is lifted does not block the site for ever.
 Caches stay reachable. They elect their primary regardless of fences, so it can be at a fenced site that has power.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Powers servers off with the site's `power_off` command when Nova cannot confirm that they are off."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Fences a site with nftables rules on the database-related hosts of all other sites, and reads the rules back."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence

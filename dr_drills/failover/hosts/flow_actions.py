@@ -1,7 +1,5 @@
 """Runs an action on a data flow on the primary that runs the flow."""
 
-from __future__ import annotations
-
 from functools import partial
 from math import inf
 from typing import Any

@@ -1,7 +1,5 @@
 """The protocols for acting on hosts: running commands, controlling their power, and fencing a site."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Reads and changes the power state of servers through their site's Nova API."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Builds each database service's ClusterState from one poll. Whatever cannot be determined is UNKNOWN."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

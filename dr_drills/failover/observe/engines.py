@@ -1,7 +1,5 @@
 """How to observe each kind of database whose members elect the primary among themselves."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 

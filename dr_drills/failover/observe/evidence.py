@@ -3,8 +3,6 @@
 Each fact holds until an observation contradicts it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum

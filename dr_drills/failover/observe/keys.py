@@ -1,7 +1,5 @@
 """Reads a Patroni cluster's keys from etcd in one linearizable read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field

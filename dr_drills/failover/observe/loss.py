@@ -1,7 +1,5 @@
 """The estimate of the data that a promotion loses, for any kind of database."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime

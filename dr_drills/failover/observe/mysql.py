@@ -1,7 +1,5 @@
 """Builds the ClusterState of a MySQL service from its members' statuses. What cannot be determined is UNKNOWN."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Derives the role and replication state of each site's database from the Patroni status of its servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from dr_drills.failover.observe.services import DatabaseTopology, PatroniCluster

@@ -1,7 +1,5 @@
 """Polls the state of a cloud's database services and combines it with facts that failover steps have established."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Estimates the data lost by promoting the DR site or an outdated standby, from the last WAL that it received."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from functools import partial
@@ -92,5 +90,5 @@ def parse_write_rate(counted: str) -> float | None:
     try:
         rows, first, last = counted.split()
         return int(rows) / (datetime.fromisoformat(last) - datetime.fromisoformat(first)).total_seconds()
-    except (ValueError, ZeroDivisionError):
+    except ValueError, ZeroDivisionError:
         return None

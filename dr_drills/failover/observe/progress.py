@@ -1,7 +1,5 @@
 """Detects whether database servers are making progress, so that a wait fails on a stall and not after a fixed time."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

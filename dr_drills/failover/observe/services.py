@@ -3,8 +3,6 @@
 Each has one Patroni cluster across the active sites (the "city" cluster) and optionally one at the DR site.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inventories.components import Component

@@ -1,7 +1,5 @@
 """Compares the WAL of a PostgreSQL service's standbys, so that a recovery can start from the newest."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from dr_drills.failover.observe.keys import PatroniKeys

@@ -1,7 +1,5 @@
 """Preflight checks of a site's capacity: quotas, free resources, compute hosts and block storage."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """The preflight check of server images: each must be a bootable local file or a Glance image open to all projects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Preflight checks of access to a site's OpenStack: login, API versions and Keystone roles."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Preflight checks of a site's external network, and of conflicts with existing names and subnets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from ipaddress import IPv4Network

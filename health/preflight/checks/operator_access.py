@@ -1,7 +1,5 @@
 """Preflight checks of SSH access to the servers, the offline package bundle, and the `--try` test deployment."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The preflight check of the rules that Neutron puts into every new security group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from govcloud.text import Text

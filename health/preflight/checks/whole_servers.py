@@ -1,7 +1,5 @@
 """The preflight check of what copying whole servers needs at a source or a target."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

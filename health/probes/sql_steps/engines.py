@@ -1,7 +1,5 @@
 """What a department's probe needs from each kind of database, and the modules that provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Runs one SQL statement of a probe in MySQL."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import closing

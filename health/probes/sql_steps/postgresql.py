@@ -1,7 +1,5 @@
 """Runs one SQL statement of a probe in PostgreSQL."""
 
-from __future__ import annotations
-
 import selectors
 import time
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Downloads Debian packages with this machine's apt sources, keys and proxies, using a separate apt state."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

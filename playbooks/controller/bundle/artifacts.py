@@ -1,7 +1,5 @@
 """Downloads the applications' artifacts, such as release archives, into the offline bundle, named by SHA-256."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Generator
 from contextlib import closing

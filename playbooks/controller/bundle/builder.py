@@ -3,8 +3,6 @@
 A bundle that already exists is only verified, unless a refresh is requested.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Python packages pinned by version and hash, in the form pip reads and `uv pip compile` writes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

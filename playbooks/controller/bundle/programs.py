@@ -1,7 +1,5 @@
 """Resolves the Debian packages of managed applications for the offline bundle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

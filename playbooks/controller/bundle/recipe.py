@@ -1,7 +1,5 @@
 """Determines which packages the offline bundle must contain, from roles, lock files, images and programs."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import dataclass, replace

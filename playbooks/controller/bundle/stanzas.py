@@ -1,7 +1,5 @@
 """Parses the stanzas of a Debian package index, and generates the index files of a flat repository."""
 
-from __future__ import annotations
-
 import hashlib
 import lzma
 import re

@@ -1,7 +1,5 @@
 """The checksums of a bundle's files: SHA256SUMS, as sha256sum(1) writes and checks it."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from pathlib import Path
@@ -32,7 +30,7 @@ def read_checksums(folder: Path) -> dict[str, str]:
     """Return the entries of a folder's checksum file, or {} if it has none."""
     try:
         lines = (folder / CHECKSUM_FILE).read_text(encoding="utf-8").splitlines()
-    except (FileNotFoundError, UnicodeDecodeError):
+    except FileNotFoundError, UnicodeDecodeError:
         return {}
     return {name: value for value, _, name in (line.partition("  ") for line in lines)}
 

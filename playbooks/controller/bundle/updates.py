@@ -1,7 +1,5 @@
 """Lists the packages updated by a bundle refresh, with the security advisories named in their Debian changelogs."""
 
-from __future__ import annotations
-
 import gzip
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Compares Debian versions, and finds installed packages for which a bundle has a newer version."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from itertools import zip_longest
@@ -42,7 +40,7 @@ def read_bundle_index(bundle: Path, suite: str) -> list[Stanza]:
         try:
             if f"\nCodename: {suite}\n" in (folder / "Release").read_text(encoding="utf-8"):
                 return list(parse_stanzas((folder / "Packages").read_text(encoding="utf-8")))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue
     return []
 

@@ -1,7 +1,5 @@
 """Downloads and builds Python wheels with pip, using the package index configured on this machine."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -96,7 +94,7 @@ def find_reusable_wheels(
             return []
         texts = [path.read_text(encoding="utf-8") for path in bundle.glob("requirements/*.txt")]
         recorded = {pin.name: pin for pin in locks.parse_pins("".join(texts))}
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return []
     found = {}
     for path in sorted(bundle.glob("wheels/*.whl")):

@@ -84,7 +84,7 @@ def format_options(*settings: str) -> str:
 def start(argv: Sequence[str | Path], **options: Any) -> subprocess.Popen[str]:
     """Start a program with pipes on its standard streams; `options` are further arguments of Popen."""
     environment = os.environ | {"LC_ALL": "C", "PGOPTIONS": format_options(*SESSION_SETTINGS.split())}
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    pipes: dict[str, Any] = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     return subprocess.Popen(argv, text=True, env=environment, **(pipes | options))
 
 

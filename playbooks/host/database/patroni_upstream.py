@@ -137,7 +137,7 @@ def connect(ha: Any, address: str) -> Any:
     host, _, port = address.partition(":")
     login = {key: value for key, value in ha.state_handler.config.rewind_credentials.items() if value is not None}
     login["user"] = login.pop("username")
-    limits = {"connect_timeout": 3, "keepalives_idle": 5, "keepalives_interval": 1}
+    limits: dict[str, Any] = {"connect_timeout": 3, "keepalives_idle": 5, "keepalives_interval": 1}
     return psycopg.connect(**login | limits, host=host, port=port, dbname="postgres", autocommit=True)
 
 

@@ -177,4 +177,5 @@ def signal_group(group: int, number: int) -> None:
 
 def answer_request(request: dict[str, Any]) -> dict[str, Any]:
     """Start or poll the requested job, and return its state."""
-    return poll_job(JobRequest(**request | {"folder": Path(request["folder"])}))
+    fields: dict[str, Any] = request | {"folder": Path(request["folder"])}
+    return poll_job(JobRequest(**fields))

@@ -1,10 +1,8 @@
 """Sends the OpenStack API calls of one resource operation, such as a create. All these calls share one deadline."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from govcloud.errors import GovcloudError
 from stacks.engine.openstack.client import OpenStackClient
@@ -12,8 +10,6 @@ from stacks.engine.openstack.quotas import explain_quota_error, parse_quota_erro
 from stacks.engine.openstack.responses import ApiRequest
 from stacks.engine.provider import ApiRejected, ResponseLost
 from stacks.paging import list_all_pages
-
-T = TypeVar("T")
 
 _FIRST_PAUSE = 0.3
 _LONGEST_PAUSE = 2.0
@@ -143,7 +139,7 @@ class OpenStackApi:
             raise
         return True
 
-    def poll(self, probe: Callable[[], T | None], what: str, wait_kind: str = "") -> T:
+    def poll[T](self, probe: Callable[[], T | None], what: str, wait_kind: str = "") -> T:
         """Call `probe` until it returns a value other than None. Raises ResponseLost at the deadline.
 
         `wait_kind` labels a recurring wait. The first poll is then delayed based on the duration of earlier such waits.
@@ -166,7 +162,7 @@ class OpenStackApi:
             paces.record(self.site, wait_kind, time.monotonic() - began)
         return found
 
-    def retry_on_status(self, action: Callable[[], T], seconds: float, status: int = 409) -> T:
+    def retry_on_status[T](self, action: Callable[[], T], seconds: float, status: int = 409) -> T:
         """Retry `action` for up to `seconds` while it is rejected with `status`, because a dependency is not ready."""
         end = min(self._deadline, time.monotonic() + seconds)
         pause = _FIRST_PAUSE

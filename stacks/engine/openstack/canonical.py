@@ -1,7 +1,5 @@
 """Canonical forms of property values. Two values are equivalent if their canonical forms are equal."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 from collections.abc import Mapping
@@ -36,7 +34,7 @@ def normalize_cidr(value: Any) -> Any:
     """Return a CIDR with its host bits cleared. Any other value is passed to `normalize_value`."""
     try:
         return str(ipaddress.ip_network(value, strict=False))
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return normalize_value(value)
 
 

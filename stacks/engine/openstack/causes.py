@@ -1,13 +1,10 @@
 """Maps exceptions from the HTTP libraries and OpenStack APIs to user-facing errors with a cause and a fix."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 import requests
@@ -17,7 +14,6 @@ from govcloud.errors import GovcloudError, InputInvalid, OutsideFailed, SiteUnre
 from govcloud.text import Text
 from stacks.connections import proxy_for_url, redact_url
 
-Raised = TypeVar("Raised", bound=BaseException)
 LOGIN_PATH = "/auth/tokens"
 _NO_PATH = "invalid path: "
 """The text that precedes the path in the error that requests raises for a missing certificate file."""
@@ -44,7 +40,7 @@ class CallFailure:
     errors: tuple[BaseException, ...]
     requested_url: str = ""
 
-    def find_error(self, kind: type[Raised]) -> Raised | None:
+    def find_error[Raised: BaseException](self, kind: type[Raised]) -> Raised | None:
         return next((error for error in self.errors if isinstance(error, kind)), None)
 
     def has_error_named(self, kind: str) -> bool:

@@ -1,7 +1,5 @@
 """HTTP client for one site and Keystone scope, with keep-alive connections, a shared token and bounded retries."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

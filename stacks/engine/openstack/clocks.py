@@ -1,7 +1,5 @@
 """Decides whether an object's creation time matches an interrupted create, allowing for clock skew."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
@@ -28,7 +26,7 @@ def measure_clock_skew(headers: Mapping[str, str], sent: float, received: float)
         return None
     try:
         return parsedate_to_datetime(headers["date"]).timestamp() - received
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
 
 

@@ -1,7 +1,5 @@
 """Pulumi functions that look up one existing object by its attributes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Keystone tokens and endpoints, cached per account and project for the whole process."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

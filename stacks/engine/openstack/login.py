@@ -1,7 +1,5 @@
 """Login settings for a site, from a clouds.yaml entry or from the provider resource's inputs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

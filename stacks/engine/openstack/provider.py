@@ -1,7 +1,5 @@
 """The provider for `openstack:` resources, which implements the engine's interface from the resource type specs."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Mapping, Sequence
 from typing import Any

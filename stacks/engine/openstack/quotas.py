@@ -1,7 +1,5 @@
 """Parses quota errors to report which quota was exceeded, its usage and its limit."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -104,7 +102,7 @@ def _add_usage(
     if usage:
         try:
             reported = read(service, usage.path.format(project), usage.query).get(usage.key) or {}
-        except (ApiRejected, ResponseLost):
+        except ApiRejected, ResponseLost:
             reported = {}
     for quota in named:
         row = reported.get(quota.name)

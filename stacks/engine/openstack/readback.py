@@ -1,7 +1,5 @@
 """Verifies that a change took effect, because OpenStack accepts some requests without applying them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Generic create, read, update, delete and find, driven by a resource type spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 from urllib.parse import quote
@@ -73,7 +71,7 @@ def _explain_in_use(spec: ResourceTypeSpec, api: OpenStackApi, id_: str) -> Outs
         return None
     try:
         ports = api.get(spec.service, f"{root}/ports", filters[collection])["ports"]
-    except (ApiRejected, ResponseLost):
+    except ApiRejected, ResponseLost:
         return None
     named = ", ".join(f"{p['name']} ({p['id']})" for p in ports if not p["device_owner"].startswith("network:"))
     fix = Text(

@@ -1,7 +1,5 @@
 """OpenStack API requests and responses, and the classification of failures as rejected, lost or never sent."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -86,7 +84,7 @@ def parse_retry_after(response: ApiResponse, now: float) -> float | None:
         return float(header)
     try:
         return max(0.0, parsedate_to_datetime(header).timestamp() - now)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
 
 

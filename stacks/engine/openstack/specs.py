@@ -1,7 +1,5 @@
 """Declarative specs of OpenStack resource types and their properties."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Records every HTTP call of a Python process to the file that GOVCLOUD_TEST_RECORD names; for tests only."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import os

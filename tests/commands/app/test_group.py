@@ -1,7 +1,5 @@
 """Tests of the commands under `govcloud app`, through the command line."""
 
-from __future__ import annotations
-
 import codecs
 import errno
 import io

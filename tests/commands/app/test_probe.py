@@ -1,7 +1,5 @@
 """`govcloud app probe` against a local application."""
 
-from __future__ import annotations
-
 import json
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the commands under `govcloud app` after a rename."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that `validate --base` and `assess --base` give the same verdict on a change, in every format."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Tests of `assess --base` and `validate --base`: text, JSON and exit codes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

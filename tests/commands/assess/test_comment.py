@@ -1,7 +1,5 @@
 """Tests of the Markdown review comment: its marker line and the escaping of topology text."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of `--format` and `--output` for `validate` and `assess`: all formats give the same result."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from xml.etree import ElementTree as ET

@@ -1,7 +1,5 @@
 """Tests of the failure-by-service matrix on the assessment page."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from commands.assess.impact_matrix import IMPACT_LABELS, IMPACT_SYMBOLS, ImpactMatrix, build_matrix

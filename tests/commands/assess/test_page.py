@@ -1,7 +1,5 @@
 """Tests of the HTML assessment page: it is self-contained, escapes names and renders without errors."""
 
-from __future__ import annotations
-
 import html
 import json
 import re

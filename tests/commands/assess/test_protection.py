@@ -1,7 +1,5 @@
 """Tests of how `validate` and `assess` report applications that are not protected."""
 
-from __future__ import annotations
-
 import html
 import json
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests of `govcloud assess`: summary, tables, JSON document and exit codes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A monitor of Quanzhou whose probes return prepared readings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The options with which the dashboard starts, and the viewers whom it admits."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What Chromium shows on a phone, in each language, while the dashboard's server follows a drill or a failure."""
 
-from __future__ import annotations
-
 import re
 import threading
 from dataclasses import replace

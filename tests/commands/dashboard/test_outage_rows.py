@@ -1,7 +1,5 @@
 """The durations on the dashboard never claim more than was observed."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

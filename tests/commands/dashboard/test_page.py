@@ -1,7 +1,5 @@
 """What the dashboard shows for a status and a journal."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The dashboard renders a report from verified data, whatever the files beside the journal say."""
 
-from __future__ import annotations
-
 import re
 import shutil
 

@@ -1,7 +1,5 @@
 """The dashboard's routes, its TLS and token, and its page in a browser."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import ssl

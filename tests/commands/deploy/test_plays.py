@@ -1,7 +1,5 @@
 """Tests of how plays and host results are displayed."""
 
-from __future__ import annotations
-
 import io
 
 from commands.deploy.plays import PlayTerminal, configure_tables, plays_table

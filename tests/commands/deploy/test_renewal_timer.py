@@ -1,7 +1,5 @@
 """The renewal timer that a deployment installs, with a unit folder and a `systemctl` of the test's own."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """How the output of `deploy` ends."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from types import SimpleNamespace

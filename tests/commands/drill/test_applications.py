@@ -1,7 +1,5 @@
 """The live status line of the departments' applications."""
 
-from __future__ import annotations
-
 from commands.drill.applications import format_application_status, summarize_application
 from govcloud.text import Text
 from tests.dr_drills.workloads.attempting import DOUBT, attempt

@@ -1,7 +1,5 @@
 """Tests of the client status of a drill, grouped by client kind."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Tests of how drill events are displayed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of `govcloud handbook`."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

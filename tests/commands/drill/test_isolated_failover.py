@@ -1,7 +1,5 @@
 """Tests of the options and the report of `govcloud drill test-failover`."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The coverage that `drill list` prints for a topology."""
 
-from __future__ import annotations
-
 import io
 import json
 from pathlib import Path

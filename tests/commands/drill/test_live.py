@@ -1,7 +1,5 @@
 """Tests of a drill's live timeline: content, timing and width."""
 
-from __future__ import annotations
-
 import io
 import os
 import time

@@ -1,7 +1,5 @@
 """Tests of `govcloud drill papers`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests of `govcloud report`, as text and as JSON."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

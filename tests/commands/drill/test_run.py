@@ -1,7 +1,5 @@
 """Tests of the drill commands that need no cloud."""
 
-from __future__ import annotations
-
 import io
 import json
 from dataclasses import fields

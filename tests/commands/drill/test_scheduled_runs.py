@@ -1,7 +1,5 @@
 """The outcome of a scheduled run is recorded, for the command lines that timers of all releases use."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

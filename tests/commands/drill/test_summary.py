@@ -1,7 +1,5 @@
 """Tests of the drill summary, which compares objectives with measurements."""
 
-from __future__ import annotations
-
 import io
 import re
 from pathlib import Path

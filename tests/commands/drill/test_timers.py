@@ -1,7 +1,5 @@
 """Tests of the systemd units for scheduled drills: command line, environment and printed hints."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """The quick start has a valid city, reports a failed step, and stops early on a machine that cannot run a lab."""
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess

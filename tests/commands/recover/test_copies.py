@@ -1,7 +1,5 @@
 """`recover` shows every copy, and what choosing one of them costs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """What the approver of a plan signs about a strict database: a proof that nothing is lost, or commits at one site."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the output and exit codes of `recover` and `switchover`, on the three-site model."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Callable, Mapping, Sequence

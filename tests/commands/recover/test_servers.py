@@ -1,7 +1,5 @@
 """`recover` and `protect failback` for whole servers, as typed, with real signatures and fake sites."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

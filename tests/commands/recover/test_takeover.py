@@ -1,7 +1,5 @@
 """What `recover` does about another command: one that holds the cloud's lock, or one that was interrupted."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

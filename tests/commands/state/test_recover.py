@@ -1,7 +1,5 @@
 """Tests of how rebuilding the state affects a cloud's hosts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

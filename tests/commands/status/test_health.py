@@ -1,7 +1,5 @@
 """Tests of how `status` collects and prints the health of a cloud."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """The `govcloud usage` commands, and the budgets in `govcloud validate`."""
 
-from __future__ import annotations
-
 import csv
 import json
 import subprocess

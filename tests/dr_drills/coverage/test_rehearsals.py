@@ -1,7 +1,5 @@
 """What a run counts as: which failure, for whom, where and with what result."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """When a database or application is overdue."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A simulated three-site cloud for testing runs. It has its own clock and saves its state to disk."""
 
-from __future__ import annotations
-
 import pickle
 import shutil
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

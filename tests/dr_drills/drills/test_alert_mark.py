@@ -1,7 +1,5 @@
 """The mark of a running drill, written by its real script into a folder that stands for a monitoring server."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Which applications a drill affects, and the names that may be excluded."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import cast

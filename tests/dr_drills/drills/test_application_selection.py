@@ -1,7 +1,5 @@
 """What a run measures in a cloud without the demo application, from its real inventory."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Whole runs on a simulated cloud in real time, with a real HTTP application, down to the report and its outputs."""
 
-from __future__ import annotations
-
 import io
 import math
 import time

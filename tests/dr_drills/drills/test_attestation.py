@@ -1,7 +1,5 @@
 """Power-off attestations: who may sign one, what it covers, and how long it is valid."""
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """A drill injects its first fault only while every client is served."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

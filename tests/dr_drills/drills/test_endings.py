@@ -1,7 +1,5 @@
 """A drill heals its faults after signals, a closed terminal or a full disk; only kill -9 prevents it."""
 
-from __future__ import annotations
-
 import errno
 import os
 import pty

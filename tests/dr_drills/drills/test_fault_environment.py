@@ -1,7 +1,5 @@
 """Choosing between the lab and production, what production refuses, and how its runs are recorded."""
 
-from __future__ import annotations
-
 import io
 import json
 from dataclasses import replace

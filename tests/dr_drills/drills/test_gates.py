@@ -1,7 +1,5 @@
 """Gates that stop a drill from starting or resuming: stale plans, invalid approvals, faults outside a lab."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Callable

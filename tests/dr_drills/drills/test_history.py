@@ -1,7 +1,5 @@
 """The roles of the surviving sites show whether one of them may have taken over."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Running commands on lab hosts, and out-of-band access to fences."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """A run remembers whether its test rows were deleted."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

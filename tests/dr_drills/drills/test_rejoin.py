@@ -1,7 +1,5 @@
 """A resumed drill whose journal may be incomplete decides which sites to stop and whether to bring them back."""
 
-from __future__ import annotations
-
 import shutil
 from itertools import count
 from pathlib import Path

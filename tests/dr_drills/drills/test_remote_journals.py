@@ -1,7 +1,5 @@
 """Drill journals in etcd: verifying against their heads, and fetching unfinished runs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

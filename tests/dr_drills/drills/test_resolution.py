@@ -1,7 +1,5 @@
 """Validation of the target options of a drill."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace

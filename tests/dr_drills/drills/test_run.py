@@ -1,7 +1,5 @@
 """A run on a simulated cloud always heals its faults and ends, and can be resumed after being killed."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

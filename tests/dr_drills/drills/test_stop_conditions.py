@@ -1,7 +1,5 @@
 """What counts as a real failure, as too long an outage, and as an API that a drill must not use."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial

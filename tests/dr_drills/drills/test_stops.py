@@ -1,7 +1,5 @@
 """A drill on the simulated cloud ends early on a stop condition, heals at once, and never passes."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

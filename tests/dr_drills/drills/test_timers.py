@@ -1,7 +1,5 @@
 """systemd units for scheduled drills: quoting, and which drills need an approval."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

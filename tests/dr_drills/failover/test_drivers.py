@@ -1,7 +1,5 @@
 """A cloud with two kinds of database: each service gets the steps and the driver of its kind."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace

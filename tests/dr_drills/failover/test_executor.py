@@ -1,7 +1,5 @@
 """The plan executor: several databases advance together, and waits and retries are bounded."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

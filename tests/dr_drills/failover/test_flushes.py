@@ -1,7 +1,5 @@
 """Failover decisions are flushed to disk. A test cannot cut the power, so these check the order of commands."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """When a wait for a MySQL member counts as making progress."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.failover.mysql import measure_catching_up

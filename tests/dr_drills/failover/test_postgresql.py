@@ -1,7 +1,5 @@
 """The PostgreSQL driver: its action table, its requirement checks, and running a step."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from types import SimpleNamespace
 

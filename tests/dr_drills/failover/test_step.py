@@ -1,7 +1,5 @@
 """Running one step: its guard, its action, and the wait for its effect."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

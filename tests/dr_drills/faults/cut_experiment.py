@@ -3,8 +3,6 @@
 It runs as root of new user and network namespaces. Its first namespace is the host, and a second one is everyone else.
 """
 
-from __future__ import annotations
-
 import ctypes
 import json
 import os

@@ -1,7 +1,5 @@
 """A host for the fault agent: systemd and nftables are simulated, and the units' processes are real."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The fault agent stops, kills and freezes services, and undoes exactly that when the lease runs out."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import time

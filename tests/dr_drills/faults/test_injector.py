@@ -1,7 +1,5 @@
 """The injector sets a fault on all its hosts or on none, keeps it alive, and tells when it has lapsed."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Iterator

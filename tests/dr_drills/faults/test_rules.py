@@ -1,7 +1,5 @@
 """Real nftables drop exactly the traffic of each cut, on established connections too, until the lease runs out."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The fault agent stalls only a real data volume, and that stall expires."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

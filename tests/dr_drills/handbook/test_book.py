@@ -1,7 +1,5 @@
 """Tests of what the handbook says about a topology and its evidence."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

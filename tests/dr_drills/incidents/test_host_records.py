@@ -1,7 +1,5 @@
 """Reading the hosts' records. The hosts' commands run here, in a shell, on files of the test."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

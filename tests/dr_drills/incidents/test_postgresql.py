@@ -1,7 +1,5 @@
 """Finds commit times in the WAL of a real server."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 

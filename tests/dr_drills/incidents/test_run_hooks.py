@@ -1,7 +1,5 @@
 """The run of a real recovery: it hurries, gives no drill's advice, and ends as it would have as a drill."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

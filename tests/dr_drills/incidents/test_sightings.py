@@ -1,7 +1,5 @@
 """The first sighting of an outage is kept until the service is seen to work."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.incidents import sightings

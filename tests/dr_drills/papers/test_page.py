@@ -1,7 +1,5 @@
 """Tests of the HTML of the papers."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

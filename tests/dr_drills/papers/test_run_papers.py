@@ -1,7 +1,5 @@
 """Tests of the record and the summary of a run, and of the verification that comes before them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tarfile

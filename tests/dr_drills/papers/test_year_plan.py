@@ -1,7 +1,5 @@
 """Tests of the yearly plan: its dates, its refusals and its coverage."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from typing import Any

@@ -1,7 +1,5 @@
 """A small cloud with a supervisor's archive and synthetic runs, for tests of the papers."""
 
-from __future__ import annotations
-
 import hashlib
 import html
 import re

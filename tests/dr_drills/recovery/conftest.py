@@ -1,7 +1,5 @@
 """Fixtures for the etcd cluster that holds a drill's journal."""
 
-from __future__ import annotations
-
 from tests.dr_drills.evidence.journal.conftest import members, trio
 
 __all__ = ["members", "trio"]

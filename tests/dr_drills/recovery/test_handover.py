@@ -1,7 +1,5 @@
 """`recover` finds a drill on another machine, waits for its locks, and closes a drill whose controller died."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """An incident closes when its hosts are back without a plan. Their commands run here, on files of the test."""
 
-from __future__ import annotations
-
 import json
 import time
 from types import SimpleNamespace

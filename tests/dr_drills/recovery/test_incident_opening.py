@@ -1,7 +1,5 @@
 """A recovery continues the open incident of its databases, and no other."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """How `recover` observes the state of a cloud, and which databases `switchover` moves."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """A real recovery restores the cloud from any state that an interrupted run can leave."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

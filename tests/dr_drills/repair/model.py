@@ -1,7 +1,5 @@
 """A model of Quanzhou's hosts and systemd units, built on the planner's three-site model."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path

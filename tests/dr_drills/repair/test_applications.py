@@ -1,7 +1,5 @@
 """What `recover` finds and repairs on the hosts of a managed application."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

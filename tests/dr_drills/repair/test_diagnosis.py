@@ -1,7 +1,5 @@
 """The diagnosis names what has failed and nothing else, and its repairs end in a healthy cloud with one writer."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that repairs are journaled before they run, and never run during a deployment or a plan."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """`recover` waits for as long as something improves, and no longer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Helpers that build client attempts for tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from dr_drills.workloads.attempts import Attempt, AttemptOutcome

@@ -1,7 +1,5 @@
 """A temporary real PostgreSQL server that uses the cloud's certificate."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The DNS and application clients, against local DNS and application servers."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

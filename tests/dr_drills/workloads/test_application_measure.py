@@ -1,7 +1,5 @@
 """The outage of an application, whose requests are slow and far apart."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

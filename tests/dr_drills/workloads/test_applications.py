@@ -1,7 +1,5 @@
 """Writes, reads back and deletes test transactions through a real probe, DNS name and HTTP application."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The attempt log survives the death of its writer."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The load that a test client puts on an application, on a simulated clock with one scheduled request a second."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

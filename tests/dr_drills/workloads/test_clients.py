@@ -1,7 +1,5 @@
 """The test clients that a drill builds for Quanzhou."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

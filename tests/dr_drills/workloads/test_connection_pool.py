@@ -1,7 +1,5 @@
 """A client's connection pool when some of its proxies are unreachable."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass

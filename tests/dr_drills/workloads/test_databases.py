@@ -1,7 +1,5 @@
 """Database clients and their markers, against a real PostgreSQL."""
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The write ledger classifies markers as acknowledged, lost, recovered, unexpected or indeterminate."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Telling split-brain from a normal failover, and measuring early interruptions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

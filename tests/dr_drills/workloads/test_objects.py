@@ -1,7 +1,5 @@
 """How a drill counts test objects and reports them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

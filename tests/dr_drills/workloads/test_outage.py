@@ -1,7 +1,5 @@
 """Computing outages from the attempts of clients."""
 
-from __future__ import annotations
-
 import json
 import math
 from random import Random

@@ -1,7 +1,5 @@
 """Waiting for the test clients, on a simulated clock."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Running clients at a fixed rate in real threads."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

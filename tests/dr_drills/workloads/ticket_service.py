@@ -1,7 +1,5 @@
 """A small ticket application on local HTTP servers, with a DNS name and a probe, that tests can break."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

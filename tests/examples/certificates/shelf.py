@@ -1,12 +1,9 @@
 """An in-memory store that can be made to fail, and an HTTP client for a service that uses it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from typing import TypeVar
 
 import httpx
 
@@ -17,7 +14,6 @@ from certificates.settings import Entrance, Settings
 from certificates.store import IsClientWaiting, KeyTaken, Primary, Unavailable, always
 from certificates.web import build_app
 
-Result = TypeVar("Result")
 NOON = datetime(2026, 3, 1, 4, 0, tzinfo=UTC)
 SETTINGS = Settings(
     host="app-1",
@@ -77,7 +73,7 @@ class FakeStore:
         return Primary("10.2.0.1", 2)
 
 
-def run_with_client(
+def run_with_client[Result](
     shelf: FakeStore,
     talk: Callable[[httpx.AsyncClient], Awaitable[Result]],
     *,

@@ -1,7 +1,5 @@
 """Connecting through several database proxies that answer, refuse or hang."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

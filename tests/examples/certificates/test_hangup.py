@@ -1,7 +1,5 @@
 """Clients that disconnect while their request waits, on a real server and in the connection pool."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The smoke tests and client probes of a department's application, against local servers at two sites."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from copy import deepcopy

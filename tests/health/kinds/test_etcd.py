@@ -1,7 +1,5 @@
 """The etcd quota rules, against a real etcd member that fills its quota."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

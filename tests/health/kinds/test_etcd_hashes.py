@@ -1,7 +1,5 @@
 """Rule S29 and the switchover's guard, against three real etcd members."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Health rules and smoke tests for monitoring servers."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 from unittest.mock import Mock

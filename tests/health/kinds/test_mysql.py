@@ -1,7 +1,5 @@
 """The health rules of a MySQL group."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 

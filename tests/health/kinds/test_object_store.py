@@ -1,7 +1,5 @@
 """Health rules and smoke tests for object store servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The health rule for the location of a database's synchronous standby."""
 
-from __future__ import annotations
-
 import pytest
 
 from health.kinds.postgresql import _check_sync_standby

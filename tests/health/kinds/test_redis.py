@@ -1,7 +1,5 @@
 """The health rules of a Redis service."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.parallel import Unknown

@@ -1,7 +1,5 @@
 """Site facts that fail one preflight check (BAD), and unusual ones that pass it (GOOD)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from ipaddress import IPv4Network
 from typing import Any

@@ -1,7 +1,5 @@
 """Renders the table of checks in docs/how-to/deploy.md; `python -m tests.health.preflight.page` writes it."""
 
-from __future__ import annotations
-
 import re
 
 from health.preflight.checks.operator_access import TRIAL_CHECKS

@@ -1,7 +1,5 @@
 """A local fake of a default OpenStack installation that answers the preflight queries."""
 
-from __future__ import annotations
-
 import ssl
 from typing import Any
 

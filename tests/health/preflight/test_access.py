@@ -1,7 +1,5 @@
 """The preflight check of SSH access through jump hosts, with real sshd processes."""
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Cinder pools are counted as Cinder's capacity filter counts them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

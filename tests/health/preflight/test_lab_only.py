@@ -1,7 +1,5 @@
 """A build without security fixes is deployed only in a lab."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

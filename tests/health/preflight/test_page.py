@@ -1,7 +1,5 @@
 """docs/how-to/deploy.md lists the checks that the code defines."""
 
-from __future__ import annotations
-
 from tests.health.preflight import page
 
 

@@ -1,7 +1,5 @@
 """The `preflight` command and the preflight gate of `deploy`, against a fake OpenStack."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The test of the supervising role in `preflight --try`, against a fake OpenStack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path

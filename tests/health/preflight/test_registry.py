@@ -1,7 +1,5 @@
 """Every preflight check, with facts that just pass and with facts that fail."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, get_args
 

@@ -1,7 +1,5 @@
 """Preflight merges identical problems into one message."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from health.preflight.preflight import evaluate_checks

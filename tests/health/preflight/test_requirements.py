@@ -1,7 +1,5 @@
 """The requirements of a partly deployed site."""
 
-from __future__ import annotations
-
 from health.preflight.facts import CinderPool, FreeCapacity
 from health.verdicts import Verdict
 from stacks.rollout.records import BuildRecord, BuildResult

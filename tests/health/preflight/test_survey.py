@@ -1,7 +1,5 @@
 """Reading a site's facts from a fake OpenStack, including error responses."""
 
-from __future__ import annotations
-
 import os
 import re
 import time

@@ -1,7 +1,5 @@
 """The topology of a trial deployment."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

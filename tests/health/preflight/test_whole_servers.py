@@ -1,7 +1,5 @@
 """The preflight check of the sources and targets of whole servers."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

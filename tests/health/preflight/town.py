@@ -1,7 +1,5 @@
 """The requirements of a small cloud, and the facts of a site that meets them exactly."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The probes for the example application."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The operator's credentials for probes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from health.probes.credentials import ProbeCredentials, create_tls_context, memory_file

@@ -1,7 +1,5 @@
 """The etcd probes, against a fake JSON gateway."""
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Parsing of a host's node exporter metrics."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.parallel import NoAnswer

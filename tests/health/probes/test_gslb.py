@@ -1,7 +1,5 @@
 """DNS queries to a GSLB server, against a fake name server."""
 
-from __future__ import annotations
-
 import socket
 from concurrent.futures import ThreadPoolExecutor
 

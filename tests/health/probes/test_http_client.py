@@ -1,7 +1,5 @@
 """The HTTP client of the probes, which connects by address and verifies TLS certificates."""
 
-from __future__ import annotations
-
 import socket
 import time
 from threading import Timer

@@ -1,7 +1,5 @@
 """Probes against applications that put their status in the body, return file paths, and start slowly."""
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import contextmanager

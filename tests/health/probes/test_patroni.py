@@ -1,7 +1,5 @@
 """Parsing of Patroni's status response."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The PostgreSQL probe, against a real server and with an unprivileged account."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Parsing of HAProxy's statistics page."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.parallel import NoAnswer

@@ -1,7 +1,5 @@
 """Logins whose CAPTCHA answer is in a real Redis server, read by the host's own command or by `app probe`."""
 
-from __future__ import annotations
-
 import io
 import json
 import secrets

@@ -1,7 +1,5 @@
 """Probes against web applications that use sessions, forms, other encodings, and HTTP 200 for errors."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import zlib

@@ -1,7 +1,5 @@
 """An application's probe over HTTP and by command, against local servers and processes."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

@@ -1,7 +1,5 @@
 """Smoke tests are retried until they pass or time out."""
 
-from __future__ import annotations
-
 import time
 from threading import Event
 

@@ -1,7 +1,5 @@
 """The smoke tests, against local fake servers and an in-memory database."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from types import SimpleNamespace

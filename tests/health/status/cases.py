@@ -1,7 +1,5 @@
 """Readings of the Quanzhou cloud with a single fault each, and the findings that the fault must cause."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

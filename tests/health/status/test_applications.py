@@ -1,7 +1,5 @@
 """The status of the departments' applications in a cloud without the demo, with a failing case for each rule."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from typing import Any

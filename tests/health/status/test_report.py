@@ -1,7 +1,5 @@
 """The health report of the Quanzhou cloud, and a failing case for each health rule."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Every interrupted operation is named with the command that finishes it, and that command works with a site lost."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Packages, certificates and time sources, from a host's metrics."""
 
-from __future__ import annotations
-
 import pytest
 
 from health.probes.exporter import parse_host_metrics

@@ -1,7 +1,5 @@
 """The variables of a managed application's hosts, and how its files get into them."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from dataclasses import replace
 from pathlib import Path

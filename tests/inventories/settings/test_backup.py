@@ -1,7 +1,5 @@
 """The backup variables: repository placement, schedules and retention."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.errors import InputInvalid

@@ -1,7 +1,5 @@
 """Site-specific settings apply only to the hosts of that site."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from jinja2 import Environment

@@ -1,7 +1,5 @@
 """The etcd timings depend on the round-trip time between the members."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

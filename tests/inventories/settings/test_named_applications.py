@@ -1,7 +1,5 @@
 """What the DNS hosts and object stores are told about the departments' applications."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

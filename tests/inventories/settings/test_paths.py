@@ -1,7 +1,5 @@
 """The endpoints that hosts connect to: proxies, DNS answers, repositories and ping targets."""
 
-from __future__ import annotations
-
 from inventories.derive import derive_inventory
 from tests.inventories import clouds
 

@@ -1,7 +1,5 @@
 """The Patroni variables: replication, etcd membership and capacity."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

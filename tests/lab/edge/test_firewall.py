@@ -1,7 +1,5 @@
 """Rendering security groups as nftables rules."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Planning a site's bridges, routers and routes from a Neutron snapshot."""
 
-from __future__ import annotations
-
 from lab.edge.plan import SiteNetworkPlan, plan_site_network
 from lab.edge.snapshot import bridge_name, tap_name
 from tests.lab.edge.town import read, small_site

@@ -1,7 +1,5 @@
 """Applying a plan to a site's edge, in a separate namespace."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

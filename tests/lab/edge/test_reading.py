@@ -1,7 +1,5 @@
 """Reading from Neutron only what booted servers need."""
 
-from __future__ import annotations
-
 from lab.edge.reading import QUERY_BATCH_SIZE, SnapshotReader
 from lab.edge.snapshot import NeutronSnapshot, tap_name
 from tests.lab.edge.town import SERVER, read, small_site

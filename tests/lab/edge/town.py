@@ -1,7 +1,5 @@
 """One small site in a fake Neutron: two hosts of one tenant, an unbooted server, and another tenant's network."""
 
-from __future__ import annotations
-
 from lab.edge.reading import SnapshotReader
 from lab.edge.snapshot import NeutronSnapshot, tap_name
 from tests.lab.neutron import Neutron

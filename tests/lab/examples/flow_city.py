@@ -1,7 +1,5 @@
 """A deployed example, with an external PostgreSQL server on the operator's workstation at the DR site."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 `python -m tests.lab.examples.profiles NAME FOLDER` writes a profile, ready for `govcloud lab up`.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil

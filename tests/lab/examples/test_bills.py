@@ -1,7 +1,5 @@
 """The bills of Guizhou and Jinan. tests/lab/test_usage.py checks the amounts against a stopwatch."""
 
-from __future__ import annotations
-
 import time
 from decimal import Decimal
 

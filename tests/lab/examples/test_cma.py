@@ -1,7 +1,5 @@
 """The meteorological cloud: 20,000 stations report every minute while the primary's site is lost."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -56,7 +54,7 @@ class Stations:
                         connection.execute(INSERT, divmod(number, STATIONS))
                         self.acknowledged[divmod(number, STATIONS)] = self.elapsed_s
                         number += CONNECTIONS
-            except (psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction):
+            except psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction:
                 time.sleep(0.5)
 
 

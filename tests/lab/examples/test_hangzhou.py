@@ -1,7 +1,5 @@
 """Hangzhou: the databases of 42 systems fail over together, and the handbook reports that drill."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from functools import partial
 from itertools import pairwise

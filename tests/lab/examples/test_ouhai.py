@@ -1,7 +1,5 @@
 """Ouhai at its full size, with every server booted."""
 
-from __future__ import annotations
-
 import openstack
 import pytest
 

@@ -1,7 +1,5 @@
 """The lab profiles follow the examples from which they are derived."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.lab.examples.profiles import REDUCTIONS, read_example, write_profile

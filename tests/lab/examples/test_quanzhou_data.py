@@ -1,7 +1,5 @@
 """Quanzhou's data platform: rows flow from the province through five stores to two counties, and back as reports."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

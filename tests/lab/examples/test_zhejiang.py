@@ -1,7 +1,5 @@
 """A slice of Zhejiang: the portal, both of its databases and five offices."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.lab.examples.profiles import open_example

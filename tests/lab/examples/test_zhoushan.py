@@ -1,7 +1,5 @@
 """Zhoushan's migration: the Health Bureau's wave of two databases is cut over under writes, and rolled back."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Caching base images and choosing their package sources."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

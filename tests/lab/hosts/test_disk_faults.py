@@ -1,7 +1,5 @@
 """Disk faults on a real loop device, without a host."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The /dev/disk/by-id links of a host's volumes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.hosts.disks import write_by_id_links

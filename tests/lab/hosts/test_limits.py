@@ -1,7 +1,5 @@
 """Raising the kernel's limits."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.hosts.limits import MINIMUM_LIMITS, raise_kernel_limits

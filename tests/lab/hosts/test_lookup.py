@@ -1,7 +1,5 @@
 """Finding hosts in the folders of a lab."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple

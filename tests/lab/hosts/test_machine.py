@@ -1,7 +1,5 @@
 """Lab hosts without OpenStack: booting, failing, changing and removing them."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

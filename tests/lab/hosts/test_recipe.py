@@ -1,7 +1,5 @@
 """Reading the recipe of a base image."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

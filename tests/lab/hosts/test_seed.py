@@ -1,7 +1,5 @@
 """The files written into a host before its first boot."""
 
-from __future__ import annotations
-
 import base64
 import json
 import stat

@@ -1,7 +1,5 @@
 """Building a host's spec from what Nova, Neutron and Cinder provide."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

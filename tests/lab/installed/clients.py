@@ -1,7 +1,5 @@
 """Clients of an application's database, folder and cache. They do not open govcloud's state, which could migrate it."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import time

@@ -1,7 +1,5 @@
 """Installs govcloud outside this checkout, as a user would."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

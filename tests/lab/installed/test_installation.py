@@ -1,7 +1,5 @@
 """A govcloud that is installed outside the checkout, with the newest libraries that it allows, runs a whole lab."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

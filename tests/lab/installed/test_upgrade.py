@@ -1,7 +1,5 @@
 """Upgrades a cloud that version 1.1 deployed and moved to the DR site, as docs/how-to/upgrade.md describes."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import shutil

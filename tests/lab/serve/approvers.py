@@ -1,7 +1,5 @@
 """Creates approvers: their SSH keys and the approvers list beside a topology."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path

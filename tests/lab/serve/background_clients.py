@@ -1,7 +1,5 @@
 """Measures what clients experience during a failure, by running the drill's test clients without a drill."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 from dataclasses import dataclass

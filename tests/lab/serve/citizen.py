@@ -1,7 +1,5 @@
 """A client outside the sites that submits applications and records what was acknowledged and when."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass, field
 from itertools import cycle, pairwise

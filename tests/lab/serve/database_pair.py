@@ -1,7 +1,5 @@
 """The two database hosts at the active sites of a deployed city, for tests that break them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

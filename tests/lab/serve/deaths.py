@@ -1,7 +1,5 @@
 """Kills a drill's controller after each journal event in turn, and resumes the run with another controller."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

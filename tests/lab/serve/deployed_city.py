@@ -1,7 +1,5 @@
 """A cloud with services deployed in a lab, with the command, hosts and credentials that tests need."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -3,8 +3,6 @@
 Usage: python -m tests.lab.serve.fault_controller TOPOLOGY FAULT/KIND/NAME...
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

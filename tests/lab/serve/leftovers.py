@@ -1,7 +1,5 @@
 """Snapshots of a lab's kernel and disk state for finding leftover faults, independent of the lab's records."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

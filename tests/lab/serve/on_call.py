@@ -1,7 +1,5 @@
 """An on-call operator who runs govcloud as in production, without lab shortcuts, and the approvers who sign."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping

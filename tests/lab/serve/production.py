@@ -1,7 +1,5 @@
 """Treats a deployed lab as production: its topology opts in, and the command cannot see the lab's own files."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A cloud that starts without Debian's security updates, and the operations of a simulated year."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """The stock site's cached build layers are built once and never left incomplete."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A server of a test failover on a q35 machine, where the config drive is its only source of settings."""
 
-from __future__ import annotations
-
 import base64
 import os
 import uuid

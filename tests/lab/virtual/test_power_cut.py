@@ -1,7 +1,5 @@
 """Each role on a virtual machine with the packages of Debian's cloud image: its deployment, and a power cut."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import itertools

@@ -1,7 +1,5 @@
 """A lab town in which the hosts of some services are virtual machines, and all others are containers."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """The effect of network faults on links, and how faults are stored."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The packet queue for one direction of a link, with a fake clock."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Which faults are recorded when the process dies while applying them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Choosing the links between sites, checked by following the routes hop by hop."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

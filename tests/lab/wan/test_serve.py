@@ -1,7 +1,5 @@
 """The process that emulates a WAN link."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

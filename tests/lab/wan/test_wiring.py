@@ -1,7 +1,5 @@
 """The description of a lab's sites and links that its daemons read."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from lab.layout import resolve_layout

@@ -3,8 +3,6 @@
 The guests run the ledger in `guest/database`, of which govcloud knows nothing.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

@@ -1,7 +1,5 @@
 """Builds the estate's guest disk: GRUB, Debian's cloud kernel, BusyBox, and the programs in the folder `guest`."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_ESTATE may name the folder of a running estate, which is of no further use afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_ESTATE may name the folder of a running estate.
 """
 
-from __future__ import annotations
-
 import itertools
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A site with existing projects and servers, whose listings page as those of OpenStack do."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Callable, Iterator

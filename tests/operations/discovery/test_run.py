@@ -1,7 +1,5 @@
 """Tests of `govcloud discover` against simulated sites."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

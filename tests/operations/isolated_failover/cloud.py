@@ -1,7 +1,5 @@
 """A small cloud with applications of two departments, for planning test failovers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

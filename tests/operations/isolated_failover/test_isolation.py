@@ -1,7 +1,5 @@
 """Tests of the proof that a test network is isolated."""
 
-from __future__ import annotations
-
 import json
 import socket
 

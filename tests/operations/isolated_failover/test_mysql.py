@@ -1,7 +1,5 @@
 """A test failover gives the production roles what they need for MySQL. Only a lab runs them."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """Tests of what a test failover builds, and of what its servers are told."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from ipaddress import ip_network

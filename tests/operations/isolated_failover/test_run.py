@@ -1,7 +1,5 @@
 """Tests of how a test failover ends, and of what the next command does with its leftovers."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Tests of moving data through the controller, with local programs in place of ssh."""
 
-from __future__ import annotations
-
 import sys
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which changes of primary the dashboard remembers, and which of them it calls automatic."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

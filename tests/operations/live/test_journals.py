@@ -1,7 +1,5 @@
 """Following another machine's run through a real etcd."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """A monitor follows its topology, and survives a broken one."""
 
-from __future__ import annotations
-
 from operations.live.monitor import CloudMonitor
 from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity
 

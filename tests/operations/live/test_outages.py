@@ -1,7 +1,5 @@
 """What counts as an outage, and what is known about its start."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

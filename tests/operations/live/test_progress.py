@@ -1,7 +1,5 @@
 """The live timeline agrees with the report's."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.evidence.report.client_lanes import build_client_lanes

@@ -1,7 +1,5 @@
 """The saved writes of a MySQL member are followed like those of a PostgreSQL server."""
 
-from __future__ import annotations
-
 from health.kinds.mysql import RULES, GroupView
 from health.status.report import HealthReport, _evaluate_view
 from operations.live.saved_writes import update_saved_writes

@@ -1,7 +1,5 @@
 """Tests that a patch is kept once its service is healthy, and undone only if the patched host is the one that fails."""
 
-from __future__ import annotations
-
 from functools import partial
 from threading import Event
 from types import SimpleNamespace

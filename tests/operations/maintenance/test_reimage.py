@@ -1,7 +1,5 @@
 """Tests that a host whose root disk holds data is not reimaged."""
 
-from __future__ import annotations
-
 import pytest
 
 from health.probes.exporter import HostReading, SystemStatus

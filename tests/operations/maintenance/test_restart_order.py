@@ -1,7 +1,5 @@
 """Tests the order of a rolling restart: replicas first, the primary after a switchover, none while unhealthy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests of rolling restarts, which change one server at a time and stop if one does not recover."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from threading import Event
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A real Ceph with one monitor and one OSD on the loopback, from Debian's packages, which are only unpacked."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

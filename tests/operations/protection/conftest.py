@@ -1,7 +1,5 @@
 """Two fake sites."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

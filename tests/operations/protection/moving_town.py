@@ -1,7 +1,5 @@
 """Two fake sites between which an application moves. Whichever server has a guest's addresses writes its ledger."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Tests of `govcloud protect test` on a fake site, whose guests behave according to their restored disks."""
 
-from __future__ import annotations
-
 import base64
 import io
 import json

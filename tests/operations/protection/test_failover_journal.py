@@ -1,7 +1,5 @@
 """The report of a failover or failback says what is known about each server's lost writes, and no more."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta

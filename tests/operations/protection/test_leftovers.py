@@ -1,7 +1,5 @@
 """Ending protection deletes only what we made, and recovery points only on request."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

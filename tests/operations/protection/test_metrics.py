@@ -1,7 +1,5 @@
 """The metrics of copied servers reach the monitoring servers for as long as the copies run."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from threading import Event

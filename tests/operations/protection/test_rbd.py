@@ -1,7 +1,5 @@
 """The rbd reader against a real Ceph, with its diffs applied by a mover, and against programs that misbehave."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Two fake sites with real local movers, and a guest that writes between any two requests while it runs."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from dataclasses import replace

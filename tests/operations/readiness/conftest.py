@@ -1,7 +1,5 @@
 """Quanzhou with MySQL and monitoring added, on a machine from which it could be recovered."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Each readiness check passes on a recoverable cloud, and not once its subject is broken."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """The timer's result reaches the node exporter of each monitoring server."""
 
-from __future__ import annotations
-
 import subprocess
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """The predicted restore time of an application, from reports as each engine and version 1.0 write them."""
 
-from __future__ import annotations
-
 import io
 import json
 from dataclasses import asdict

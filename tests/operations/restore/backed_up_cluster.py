@@ -1,7 +1,5 @@
 """Applications' databases that share one real backup and one point-in-time restore, to test many put-backs cheaply."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Runs `govcloud app load` for PostgreSQL against a real server on this machine. Only SSH is left out."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Restores between a real PostgreSQL primary and a real pgBackRest repository, both on this machine."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The order and the gates of an application's restore, with scripted hosts. The lab tests run it on real ones."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

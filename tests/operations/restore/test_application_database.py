@@ -1,7 +1,5 @@
 """Restoring and migrating one application's database in a shared cluster, on real PostgreSQL servers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reading a dump from compressed files and archives."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """A loaded dump gives the application the results of its source, or is refused with a remedy that works."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A restore reaches each kind of service through its module. The hosts' programs are replaced by their answers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock
 

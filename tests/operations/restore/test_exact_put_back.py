@@ -1,7 +1,5 @@
 """After a put-back from a real backup, the application sees what it saw at the restore point."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

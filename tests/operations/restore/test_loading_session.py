@@ -1,7 +1,5 @@
 """The rights and the settings of the session that loads restored data, on a real server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A real restore takes the lock from a restore test, and from nothing else."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from contextlib import contextmanager

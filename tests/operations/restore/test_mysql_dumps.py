@@ -1,7 +1,5 @@
 """How the obstacles of a MySQL dump are shown."""
 
-from __future__ import annotations
-
 import json
 
 from operations.restore.mysql_dumps import OBSTACLES, build_refusal

@@ -1,7 +1,5 @@
 """Restoring one database of a cluster whose databases were created, dropped and renamed after the backup."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Tests which backup a restore chooses, and which changes it plans for the live database."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """An approver reads what a restore does from its plan file, and the signature covers exactly that."""
 
-from __future__ import annotations
-
 import io
 import json
 import shutil

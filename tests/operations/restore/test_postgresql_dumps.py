@@ -1,7 +1,5 @@
 """Loads real pg_dump files into an application's database on a real server. Only SSH is left out."""
 
-from __future__ import annotations
-
 import gzip
 import random
 import subprocess

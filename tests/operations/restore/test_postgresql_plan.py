@@ -1,7 +1,5 @@
 """How a put-back reads a table's name, compares definitions, and chooses the WAL that has a lost sequence's values."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

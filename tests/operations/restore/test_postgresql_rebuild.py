@@ -1,7 +1,5 @@
 """Tests the gates and the order of a rebuild on fake hosts; tests/lab/test_rebuild.py uses real ones."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Tests piping the hosts' dump tool into their load tool, on a real PostgreSQL server."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

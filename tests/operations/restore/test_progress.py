@@ -1,7 +1,5 @@
 """The progress lines of a restore."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """The parallel put-back from a repository host to a primary, and its interruption, on a real PostgreSQL server."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """After `app load` of a generated schema, the application sees what it saw in the source, as it does after psql."""
 
-from __future__ import annotations
-
 import random
 import re
 import subprocess

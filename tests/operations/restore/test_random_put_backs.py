@@ -3,8 +3,6 @@
 GOVCLOUD_TEST_SCHEMAS=COUNT or FIRST:COUNT runs other seeds than the default ones.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from contextlib import ExitStack

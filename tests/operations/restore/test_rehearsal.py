@@ -1,7 +1,5 @@
 """A restore rehearsal of many databases, with a real PostgreSQL server, pgBackRest repository and scratch instance."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import nullcontext
 from types import SimpleNamespace

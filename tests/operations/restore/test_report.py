@@ -1,7 +1,5 @@
 """Tests that a restore leaves the same evidence as a drill: a journal, a verdict with reasons, and an HTML report."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests the approval gate before live rows are overwritten, with real signatures and fake hosts."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from unittest.mock import Mock

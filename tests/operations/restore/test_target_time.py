@@ -1,7 +1,5 @@
 """Tests parsing the target time of a restore (--at)."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

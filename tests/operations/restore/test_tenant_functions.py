@@ -1,7 +1,5 @@
 """No restore runs a department's function as a superuser, on a primary or on a restored copy."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from datetime import datetime

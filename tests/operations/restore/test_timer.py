@@ -1,7 +1,5 @@
 """Tests the systemd units that schedule restore rehearsals."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What `status` and `recover` say after a restore or load was killed. The hosts are scripted, and the kills are real."""
 
-from __future__ import annotations
-
 import json
 import multiprocessing
 import os

@@ -1,7 +1,5 @@
 """The hold of a restore, between the controller and the hosts' real program. The lab tests add systemd and writes."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

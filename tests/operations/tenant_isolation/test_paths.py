@@ -1,7 +1,5 @@
 """Which paths an isolation check probes, and how it judges them. tests/lab/test_network_flows.py uses real servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from ipaddress import IPv4Address, IPv4Network
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A small cloud with prices and owners, and readings of it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path

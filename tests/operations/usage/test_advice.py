@@ -1,7 +1,5 @@
 """Right-sizing advice for servers with 4 vCPUs and 8 GiB."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """Bills, compared with amounts that follow directly from the prices."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 
 import pytest

@@ -1,7 +1,5 @@
 """Usage readings on two controllers that share a state backend of three folders."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The usage that is derived from two readings and Nova's action log."""
 
-from __future__ import annotations
-
 import pytest
 
 from operations.usage.readings import Caveat, MeteredResource, ServerEvent, UsageReading, UsageSpan, derive_usage

@@ -1,7 +1,5 @@
 """Recording without a lab. tests/lab/test_usage.py records from a real OpenStack."""
 
-from __future__ import annotations
-
 import threading
 import time
 from functools import partial

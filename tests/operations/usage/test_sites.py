@@ -1,7 +1,5 @@
 """Which states in Nova's listing, and which entries of its action log, are billed."""
 
-from __future__ import annotations
-
 import pytest
 
 from operations.usage.readings import ServerEvent

@@ -1,7 +1,5 @@
 """The usage file after crashes, damage and concurrent use."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

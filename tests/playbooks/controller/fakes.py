@@ -1,7 +1,5 @@
 """Fakes of Ansible, the console and the hosts, for tests of `configure`."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

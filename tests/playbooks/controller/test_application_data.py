@@ -1,7 +1,5 @@
 """A deployment that would drop an application's data is refused until the data is named."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Calls travel with their code to a real process, and every fault ends them in one known way."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Iterator

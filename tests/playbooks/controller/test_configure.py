@@ -1,7 +1,5 @@
 """Configuring a cloud: only changed hosts, continuing after failures, and recording each host's result."""
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 import threading

@@ -1,7 +1,5 @@
 """The stored record of configured hosts, and the digest of a host's inputs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from playbooks.controller.configured import ConfiguredHosts, HostConfigRecord, HostConfigStatus, host_digest

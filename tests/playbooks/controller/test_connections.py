@@ -1,7 +1,5 @@
 """Tests the SSH command runner, with the host's command server running as a local process."""
 
-from __future__ import annotations
-
 import ast
 import sys
 import time

@@ -1,7 +1,5 @@
 """Ansible events are translated, survive the pipe unchanged, and are limited in size."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.controller.events import (

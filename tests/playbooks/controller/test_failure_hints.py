@@ -1,7 +1,5 @@
 """Every failure gets a suggested fix and has its secrets redacted."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.controller.failure_hints import DEFAULT_FIX, FAILURE_HINTS, sanitize_reason, suggest_fix

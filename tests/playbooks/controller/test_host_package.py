@@ -1,7 +1,5 @@
 """The host package is complete in itself, and a program's launcher changes with all of that program's code."""
 
-from __future__ import annotations
-
 import ast
 import re
 import shutil

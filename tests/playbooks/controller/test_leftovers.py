@@ -1,7 +1,5 @@
 """Cleaning up after a run removes its processes and files."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

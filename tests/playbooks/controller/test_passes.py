@@ -1,7 +1,5 @@
 """Independent plays run at the same time, but never two on one host."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from playbooks.controller.passes import schedule_plays

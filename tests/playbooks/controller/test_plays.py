@@ -1,7 +1,5 @@
 """Plays are read from the playbooks themselves."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Progress is counted per play and per host."""
 
-from __future__ import annotations
-
 from playbooks.controller.events import PlayStarted, TaskOutcome, TaskResult, TaskStarted
 from playbooks.controller.progress import PlayBoard
 

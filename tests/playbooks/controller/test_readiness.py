@@ -1,7 +1,5 @@
 """Hosts are checked over SSH before they are configured, with retries for those that are booting."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The child process that runs Ansible gets a minimal environment and leaves nothing behind."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Which hosts and plays a change selects for configuration."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path

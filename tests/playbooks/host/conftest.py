@@ -1,7 +1,5 @@
 """A small file system for the tests that fill a volume or cut its power."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

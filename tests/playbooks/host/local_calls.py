@@ -1,7 +1,5 @@
 """Hosts that are this machine: calls run as they do on a host, but without SSH."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ A host is a mount and PID namespace that shares this machine's /usr. The hosts o
 on the loopback interface of one network namespace, so neither packets nor routing rules reach this machine's network.
 """
 
-from __future__ import annotations
-
 import ctypes
 import json
 import os
@@ -17,7 +15,7 @@ import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -29,7 +27,6 @@ from playbooks.host.paths import COMMAND_FOLDER, METRICS_FOLDER, PROGRAM_FOLDER,
 from tests.dr_drills.pretence import AUTHORITY, certified
 from tests.playbooks.host.programs import write_programs
 
-Result = TypeVar("Result")
 TIMEOUT_S = 180
 DEBIAN_LIBRARIES = Path("/usr/lib/python3/dist-packages")
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/sbin:/usr/bin", "LC_ALL": "C.UTF-8", "SYSTEMD_LOG_LEVEL": "warning"}
@@ -187,6 +184,6 @@ def run_host(
             host.power_off()
 
 
-def wait_for(probe: Callable[[], Result]) -> Result:
+def wait_for[Result](probe: Callable[[], Result]) -> Result:
     """Return the first true value of `probe`. The timeout is far above what a busy machine needs."""
     return wait_until(probe, TIMEOUT_S, 0.2) or pytest.fail(f"the condition did not hold within {TIMEOUT_S} s")

@@ -1,7 +1,5 @@
 """Installs the host package where a test's servers and accounts can run it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The records of host programs survive a real loss of unflushed data."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import struct

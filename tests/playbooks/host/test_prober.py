@@ -1,7 +1,5 @@
 """Runs the prober's calls in private namespaces, in which the prober and its guest have the same address."""
 
-from __future__ import annotations
-
 import base64
 import os
 import subprocess

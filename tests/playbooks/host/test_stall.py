@@ -1,7 +1,5 @@
 """When a probe reports a stall, and when it takes a wait for slowness."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

@@ -1,7 +1,5 @@
 """The TLS contexts that the agents reuse."""
 
-from __future__ import annotations
-
 import ssl
 from contextlib import suppress
 from datetime import UTC, datetime

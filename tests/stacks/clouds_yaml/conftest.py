@@ -1,7 +1,5 @@
 """Fixtures that hide the machine's own OpenStack configuration, and a fake site."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

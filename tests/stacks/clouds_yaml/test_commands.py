@@ -1,7 +1,5 @@
 """Tests that every command that logs in reports a mistake in clouds.yaml as invalid input."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of clouds.yaml as people write it: it either logs in as written, or is refused with its file and line."""
 
-from __future__ import annotations
-
 import json
 import traceback
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Fixtures for the engine tests: a fake cloud, a state directory and a program runner."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Kills a run at each possible point, in forked processes, and reports the result of the rerun."""
 
-from __future__ import annotations
-
 import gc
 import json
 import os

@@ -1,7 +1,5 @@
 """A fake cloud in memory or in a file, with natural keys, references, a call log and fault injection."""
 
-from __future__ import annotations
-
 import json
 import os
 import threading

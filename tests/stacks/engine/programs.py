@@ -1,7 +1,5 @@
 """Pulumi programs for the engine tests, written with the real pulumi_openstack classes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pulumi

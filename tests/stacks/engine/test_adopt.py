@@ -1,7 +1,5 @@
 """Tests of stacks.engine.adopt, which rebuilds a lost state from existing resources."""
 
-from __future__ import annotations
-
 import shutil
 from collections import Counter
 from collections.abc import Sequence

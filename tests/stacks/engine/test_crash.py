@@ -1,7 +1,5 @@
 """Tests that kill each kind of run at every point with SIGKILL and check the rerun."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of stacks.engine.refresh and drift."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from tests.stacks.engine.conftest import Bench, ops

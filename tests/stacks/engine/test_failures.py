@@ -1,7 +1,5 @@
 """Tests of runs in which a resource, the program or a gate fails."""
 
-from __future__ import annotations
-
 import errno
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of stacks.engine.goals."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

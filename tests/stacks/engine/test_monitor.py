@@ -1,7 +1,5 @@
 """Tests of every resource option in stacks.engine.monitor, through the real SDK."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pulumi

@@ -1,7 +1,5 @@
 """Tests that random sequences of programs converge despite lost responses and rejected requests."""
 
-from __future__ import annotations
-
 import random
 import tempfile
 from functools import partial

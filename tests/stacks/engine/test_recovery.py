@@ -1,7 +1,5 @@
 """Tests of stacks.engine.recovery, which resolves operations with an unknown outcome."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

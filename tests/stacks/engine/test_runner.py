@@ -1,7 +1,5 @@
 """Tests of stacks.engine.runner: complete runs of real programs against a fake cloud."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Tests of stacks.engine.secrets."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of stacks.engine.state and stacks.engine.deployment."""
 
-from __future__ import annotations
-
 import copy
 import errno
 import json

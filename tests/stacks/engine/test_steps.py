@@ -1,7 +1,5 @@
 """Tests of stacks.engine.steps."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

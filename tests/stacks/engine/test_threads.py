@@ -1,7 +1,5 @@
 """Tests of many stacks running in the threads of one process."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 

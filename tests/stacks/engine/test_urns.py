@@ -1,7 +1,5 @@
 """Tests of stacks.engine.urns."""
 
-from __future__ import annotations
-
 from stacks.engine.urns import Alias, UrnParts, list_former_urns, make_urn, name_of, provider_urn, type_of
 
 _STACK = "urn:pulumi:s::p::pulumi:pulumi:Stack::p-s"

@@ -1,7 +1,5 @@
 """Tests of property values, and of their conversion to protobuf."""
 
-from __future__ import annotations
-
 import pytest
 from google.protobuf import struct_pb2
 from hypothesis import given

@@ -1,7 +1,5 @@
 """An OpenStack site in memory, with the dependencies between resources that matter for a test failover."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta

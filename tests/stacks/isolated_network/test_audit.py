@@ -1,7 +1,5 @@
 """Tests of reading back whether a test network is closed."""
 
-from __future__ import annotations
-
 import pytest
 
 from stacks.isolated_network.audit import list_isolation_defects

@@ -1,7 +1,5 @@
 """Tests of the quota check before a test failover."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.errors import GateRefused

@@ -1,7 +1,5 @@
 """Tests of creating, finding and removing the resources of a test failover."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import count
 

@@ -1,7 +1,5 @@
 """A fake site that can also build networks and servers, with the rules of Neutron and Nova that matter for that."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from ipaddress import ip_address

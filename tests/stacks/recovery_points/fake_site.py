@@ -1,7 +1,5 @@
 """A site in memory whose volumes, snapshots and images are files, with the rules of Nova and Cinder that matter here."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections import defaultdict

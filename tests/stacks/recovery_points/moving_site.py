@@ -1,7 +1,5 @@
 """A fake site that also creates servers and networks, locks servers, and can lose its power."""
 
-from __future__ import annotations
-
 import shutil
 from copy import copy, deepcopy
 from typing import Any

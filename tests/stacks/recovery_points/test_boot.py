@@ -1,7 +1,5 @@
 """Tests of building a server from a recovery point."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import count
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of deploy against in-memory sites: which stacks are built, skipped or refused."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

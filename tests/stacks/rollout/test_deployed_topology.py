@@ -1,7 +1,5 @@
 """A controller that joins a cloud gets every file that a deployment reads."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Tests of destroying a cloud."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests of drift detection: the sites compared with the topology."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path

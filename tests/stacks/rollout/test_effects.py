@@ -1,7 +1,5 @@
 """Tests of how planned changes affect running servers."""
 
-from __future__ import annotations
-
 import pytest
 
 from stacks.engine.events import Op, ResourceChange

@@ -1,7 +1,5 @@
 """Tests of selecting the engine of a stack."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

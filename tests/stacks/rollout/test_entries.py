@@ -1,7 +1,5 @@
 """Tests of the checks on clouds.yaml entries that run before any change."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

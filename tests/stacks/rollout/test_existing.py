@@ -1,7 +1,5 @@
 """Tests that no stack is built for a department's existing project, and that no plan destroys it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

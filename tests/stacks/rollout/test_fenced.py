@@ -1,7 +1,5 @@
 """A deployment must neither reconnect nor change a server whose copy runs at another site."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Hosts are configured while the departments without hosts are still being built."""
 
-from __future__ import annotations
-
 import os
 from threading import Event
 

@@ -1,7 +1,5 @@
 """Tests of which deployments may run while another machine builds another site."""
 
-from __future__ import annotations
-
 import os
 from contextlib import nullcontext
 from dataclasses import replace

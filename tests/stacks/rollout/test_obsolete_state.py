@@ -1,7 +1,5 @@
 """Tests of archiving the state of OpenStack installations that were re-created."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of determining an object's owner from its ownership mark."""
 
-from __future__ import annotations
-
 import pytest
 
 from stacks.engine.provider import CloudObject

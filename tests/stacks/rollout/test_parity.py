@@ -1,7 +1,5 @@
 """Tests of department parity: sites compared with the topology."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stacks.rollout.parity import (

@@ -1,7 +1,5 @@
 """Tests of a plan's decisions: stack status, data loss and refusals."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

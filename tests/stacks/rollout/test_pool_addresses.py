@@ -1,7 +1,5 @@
 """Tests that fixed addresses beyond the reserved ones change no address of a deployed server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from ipaddress import IPv4Address
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of reporting which ports a plan opens and closes, and for which servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from stacks.engine.events import Op

@@ -1,7 +1,5 @@
 """Tests of renaming deployed departments and applications, with the real program and engine."""
 
-from __future__ import annotations
-
 import itertools
 from copy import deepcopy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of pruning unmanaged objects, which needs the complete state of the site."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace as Fake
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of converting Pulumi CLI events into engine events."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the build records."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

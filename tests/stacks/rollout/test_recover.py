@@ -1,7 +1,5 @@
 """Tests of rebuilding lost state from deployed resources, with the real program and engine."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests of running stack jobs per site."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

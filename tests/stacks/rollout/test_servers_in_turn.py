@@ -1,7 +1,5 @@
 """Tests of deploying server changes with the real program against in-memory sites."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests of reading a site's inventory from a fake OpenStack API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests of listing, verifying, exporting and importing stack states."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

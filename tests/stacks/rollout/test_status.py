@@ -1,7 +1,5 @@
 """Tests of the status of a cloud's sites."""
 
-from __future__ import annotations
-
 import json
 import socket
 import time

@@ -1,7 +1,5 @@
 """Tests of commands on a machine that lacks the state of a deployed cloud."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of plans and deployments that are limited to some departments."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

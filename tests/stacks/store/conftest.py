@@ -1,7 +1,5 @@
 """Fixtures for the tests of state backends."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

@@ -1,7 +1,5 @@
 """Simulated operators who share a cloud, each with a separate state directory."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Context managers that run real state backends for the duration of a test."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator, Mapping

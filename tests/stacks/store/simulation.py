@@ -4,8 +4,6 @@ The commands are the product's own, on real folders. Each command writes a file 
 A write is acknowledged once it was pushed without a warning. A command that holds only one site has that site's log.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections import Counter

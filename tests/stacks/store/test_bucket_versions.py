@@ -1,7 +1,5 @@
 """Tests of signing S3 requests that list object versions."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from stacks.store.objects import presign_url

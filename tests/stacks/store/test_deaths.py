@@ -1,7 +1,5 @@
 """Tests of killing a command after each of its writes to the state backend."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Tests of a state backend in a folder that several accounts of one group share."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ That release's code made the archive, with three replicas. Li wrote `east`, Chen
 Wang wrote `west`. Li then changed `east` while changle was unreachable, and Wang wrote `unshared` without a command.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Tests of `govcloud join` and of reading shared state on a second machine."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

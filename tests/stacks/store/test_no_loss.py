@@ -5,8 +5,6 @@ from a backup, or one replica is used alone), no machine may lose a write that i
 and all replicas must end up with all writes.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the S3 state backend against MinIO, and against a mock for the faults that MinIO does not have."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import socket

@@ -1,7 +1,5 @@
 """Tests that every type of state backend behaves the same, against real servers."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

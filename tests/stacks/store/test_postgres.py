@@ -1,7 +1,5 @@
 """Tests of the PostgreSQL state backend behind PgBouncer and across a failover, with real servers."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

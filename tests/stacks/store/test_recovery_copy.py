@@ -1,7 +1,5 @@
 """After every deployment, the state backend holds what a machine at the DR site needs to recover."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

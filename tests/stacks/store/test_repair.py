@@ -1,7 +1,5 @@
 """Tests of backends that are empty, replaced, restored or moved, and of the operator's ways forward."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of a state backend with three replicas, some of which are unavailable."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing

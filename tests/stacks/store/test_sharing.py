@@ -1,7 +1,5 @@
 """Tests of two machines that share a cloud's state through a backend, one at a time."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing

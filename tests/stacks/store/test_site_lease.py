@@ -1,7 +1,5 @@
 """Tests of machines that hold different sites of one cloud, on three real folders."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """A recovery takes the cloud's lease from a command on another machine, which then stops."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from threading import Event

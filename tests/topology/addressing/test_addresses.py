@@ -1,7 +1,5 @@
 """Tests that the address plan is collision-free and stable, and that impossible plans are rejected."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from ipaddress import IPv4Network

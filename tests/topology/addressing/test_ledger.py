@@ -1,7 +1,5 @@
 """Tests of reading and writing the address ledger file, and of the findings for a damaged one."""
 
-from __future__ import annotations
-
 import os
 import stat
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Tests that the rules, example ledger and numbers in the manual match the code."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests that a service's server keeps its address when other servers are added or removed."""
 
-from __future__ import annotations
-
 import pytest
 
 from govcloud.errors import TopologyInvalid

@@ -1,7 +1,5 @@
 """Generates small random clouds, one per seed."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Simulates failures server by server, in every order, from measured behaviour and without the assessment's code."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import cache

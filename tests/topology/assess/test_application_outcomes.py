@@ -1,7 +1,5 @@
 """Tests of what failures do to a department's application, through its own servers and through its needs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests that the assessment of applications with needs agrees with a server-by-server simulation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 from typing import Any

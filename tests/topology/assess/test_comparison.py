@@ -1,7 +1,5 @@
 """Tests of the predicted impact of a change to the Quanzhou topology."""
 
-from __future__ import annotations
-
 import shutil
 from functools import cache
 from pathlib import Path

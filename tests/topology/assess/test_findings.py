@@ -1,7 +1,5 @@
 """Tests of the findings of an assessment: their positions, rules and agreement with the exit code."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

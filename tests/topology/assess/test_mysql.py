@@ -1,7 +1,5 @@
 """What `assess` predicts for MySQL."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.lab.mysql_city import TOPOLOGY

@@ -1,7 +1,5 @@
 """Tests that the predicted failure outcomes for Quanzhou match the results of drills."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What `assess` predicts for a Redis service, and for an application with a cache."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import pytest

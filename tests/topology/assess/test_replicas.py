@@ -1,7 +1,5 @@
 """Tests of the predicted failure outcomes of an object store."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """What `assess` predicts for a PostgreSQL database whose commits always wait for a second site."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

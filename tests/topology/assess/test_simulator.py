@@ -1,7 +1,5 @@
 """Tests that the assessment agrees with an independent server-by-server simulation."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import combinations
 

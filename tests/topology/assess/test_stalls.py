@@ -1,7 +1,5 @@
 """A stalled primary is predicted to fail over only where the stall watch can hand over its lease."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Reviews changes to the cloud in prefecture.yaml, without git."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import date

@@ -1,7 +1,5 @@
 """Tests of finding the same cloud at the base revision after its files were renamed, moved, split or linked."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The review of changes to prices, owners and demand requests."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

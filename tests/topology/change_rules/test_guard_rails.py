@@ -1,7 +1,5 @@
 """Tests of the rule that judges a change to the guard rails of drills on production."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests of the rules that judge a change, on harmful and harmless changes to one cloud."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The gate's judgement of changes to network flows and external systems."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.topology.change_rules.prefecture import name_findings, review_edits

@@ -1,7 +1,5 @@
 """Tests of the rules that judge a change to a program's files and artifacts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

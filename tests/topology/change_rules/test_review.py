@@ -1,7 +1,5 @@
 """Tests of acknowledging an intended change under `accepted`."""
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that the gate passes everyday changes to the starter topology, and stops harmful ones."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

@@ -1,7 +1,5 @@
 """Tests of the rules that judge changes to existing servers and to whole-server copies."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each mistake in an application's entry yields exactly its own error, and its correct counterpart yields none."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

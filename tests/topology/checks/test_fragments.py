@@ -1,7 +1,5 @@
 """Tests of files and folders that hold only part of a topology, or more than one."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

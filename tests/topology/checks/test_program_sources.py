@@ -1,7 +1,5 @@
 """Tests of the checks that read a program's files and evaluate its job schedules."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

@@ -1,7 +1,5 @@
 """Tests of references to names that are defined elsewhere in a topology."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

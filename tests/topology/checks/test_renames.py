@@ -1,7 +1,5 @@
 """Tests of the checks that keep old and new names unambiguous."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

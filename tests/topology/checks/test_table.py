@@ -1,7 +1,5 @@
 """Tests of the topology checks as a whole; the files in tests/bad cover the individual checks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

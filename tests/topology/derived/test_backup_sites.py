@@ -1,7 +1,5 @@
 """Tests of the minimum backup distance that a tier requires."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.topology.changes import write_quanzhou

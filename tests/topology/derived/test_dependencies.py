@@ -1,7 +1,5 @@
 """Tests of how the dependencies of a service are resolved."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.topology.town import write_town

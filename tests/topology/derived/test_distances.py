@@ -1,7 +1,5 @@
 """Tests that round-trip times follow the declared links, and cross other sites only over transit links."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """How much history each account keeps, and what an application without any is called."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that server names are unique and fit the host name limit."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests of the generated names of links."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from hypothesis import given

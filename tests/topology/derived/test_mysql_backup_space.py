@@ -1,7 +1,5 @@
 """The estimate of MySQL's backups, against the expiry that its hosts run."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.host.mysql.backup import BASE, DAY_S, Snapshot, list_expired

@@ -1,7 +1,5 @@
 """What network flows open, and what they leave closed."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Which faults and scenarios can run on production, and what is suggested for the others."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

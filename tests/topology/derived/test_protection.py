@@ -1,7 +1,5 @@
 """Tests of the protection state of applications."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of telling a declared rename from a deletion in two versions of a cloud."""
 
-from __future__ import annotations
-
 from tests.topology.application_town import build_town
 from tests.topology.renamed_town import build_renamed_town, rename_entry
 from topology.derived.renames import DeclaredRename, list_renames

@@ -1,7 +1,5 @@
 """Tests that the specifications of the service kinds are consistent."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 import pytest

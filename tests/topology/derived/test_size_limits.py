@@ -1,7 +1,5 @@
 """Every database, bucket and folder has a size limit, whether or not it declares one."""
 
-from __future__ import annotations
-
 from tests.topology.derived.test_history import build_cloud
 from topology.derived.applications import list_needs_of_service
 from topology.derived.size_limits import compute_size_limit_gb

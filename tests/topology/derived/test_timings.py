@@ -1,7 +1,5 @@
 """Tests of the Patroni timings that are derived from a tier's RTO."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Tests of creating a new topology from the template."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of `app add --from` with an artifact that the user builds."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

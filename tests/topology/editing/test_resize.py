@@ -1,7 +1,5 @@
 """Patches that resize servers, applied with git."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

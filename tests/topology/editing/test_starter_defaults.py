@@ -1,7 +1,5 @@
 """The starters are as safe without the optional safety keys as with them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of inserting an entry into YAML text of every style."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

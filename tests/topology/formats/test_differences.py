@@ -1,7 +1,5 @@
 """Tests of the findings that are new or fixed since a git revision."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that the JUnit report is always well-formed and marks failing findings as failures."""
 
-from __future__ import annotations
-
 from xml.etree import ElementTree as ET
 
 from govcloud.text import Text

@@ -1,7 +1,5 @@
 """Tests of the topology language reference page and the tables that generate it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.topology.town import ROOT

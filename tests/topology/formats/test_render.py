@@ -1,7 +1,5 @@
 """Tests of validation results and their output as text, JSON and JUnit suites."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of repository-relative file paths."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that the SARIF log conforms to the standard and points to lines in the repository."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A flood of errors is cut short, and an emptied file is one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of looking up the model class at a topology path."""
 
-from __future__ import annotations
-
 from topology.language.introspection import object_at, walk_object_types
 from topology.model import Application, Cloud, FlavorSize, Opening
 

@@ -1,7 +1,5 @@
 """Tests of merging the files of a folder into one topology."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.topology.town import TOWN, write_town

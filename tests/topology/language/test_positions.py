@@ -1,7 +1,5 @@
 """Tests of looking up source positions by topology path."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from topology.language.positions import Places

@@ -1,7 +1,5 @@
 """Tests that a topology can tune PostgreSQL but cannot set unsafe parameters or inject configuration."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A command that acts on somebody's consent keeps the topology and the files that it first read."""
 
-from __future__ import annotations
-
 import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of checking out a topology at an earlier git revision."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests of building a partial cloud by dropping invalid entries."""
 
-from __future__ import annotations
-
 import copy
 
 import yaml

@@ -1,7 +1,5 @@
 """Tests of how plain YAML scalars are resolved."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the generated JSON Schema."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

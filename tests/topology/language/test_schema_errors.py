@@ -1,7 +1,5 @@
 """Tests of the conversion of pydantic errors into findings."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

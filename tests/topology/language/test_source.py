@@ -1,7 +1,5 @@
 """Tests of which files belong to a topology, and of the errors for unreadable ones."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

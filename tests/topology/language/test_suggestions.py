@@ -1,7 +1,5 @@
 """Tests of the "did you mean" suggestions for misspelt names."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests that drill schedules use the cloud's time zone, not the controller's."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests that common typing and encoding mistakes are either tolerated or reported at the right position."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of parsing YAML text into plain data with source positions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

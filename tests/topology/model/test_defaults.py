@@ -1,7 +1,5 @@
 """A topology that omits `sync`, `failover` or `strict` gets the setting that keeps its tier's promise."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

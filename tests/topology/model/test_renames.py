@@ -1,7 +1,5 @@
 """Tests of `renamed_from`: what keeps the first name, and where people see the new one."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, date, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests of the scalar value types of the topology language."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

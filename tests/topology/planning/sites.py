@@ -1,7 +1,5 @@
 """A model of three sites: their state, and the events and faults that occur without a plan."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import Self

@@ -1,7 +1,5 @@
 """Every plan, interrupted at every step and with each site lost, leaves a recovery that restores the service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Tests that plans keep their invariants on the three-site model, wherever they are interrupted."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """Tests that the recommended plans recover the three-site model after any faults and interruptions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

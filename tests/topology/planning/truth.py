@@ -1,7 +1,5 @@
 """The three-site model that plans act on, with observations that can be wrong or incomplete."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tests.topology.planning.sites import CITY, DR, NEW, OLD, OPERATOR, SITES, EtcdCluster, ThreeSiteState

@@ -1,7 +1,5 @@
 """Random walks over the three-site model: faults, automatic cluster events and interrupted plans."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

@@ -1,7 +1,5 @@
 """Every resource type the provider supports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from stacks.engine.openstack.specs import ResourceTypeSpec

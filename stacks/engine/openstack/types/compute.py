@@ -1,7 +1,5 @@
 """Nova: flavors, key pairs, server groups, quotas, volume attachments."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from govcloud.text import Text

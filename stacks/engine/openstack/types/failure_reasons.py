@@ -1,7 +1,5 @@
 """Explains why an asynchronous operation of Nova or Cinder failed, such as the scheduling of a server."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -89,7 +87,7 @@ def _count_anti_affinity_members(api: OpenStackApi, inputs: Inputs) -> int:
     group = next((str(hint["group"]) for hint in hints if hint.get("group")), "")
     try:
         found = api.get_or_none("compute", f"/os-server-groups/{group}", version=_GROUP_VERSION) if group else None
-    except (ApiRejected, ResponseLost):
+    except ApiRejected, ResponseLost:
         return 0
     server_group = (found or {}).get("server_group") or {}
     return len(server_group.get("members") or ()) if server_group.get("policy") == _ANTI_AFFINITY else 0

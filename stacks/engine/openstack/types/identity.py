@@ -1,7 +1,5 @@
 """Keystone: projects, users, groups, roles, role assignments and group memberships."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

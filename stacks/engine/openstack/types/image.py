@@ -1,7 +1,5 @@
 """Glance: images uploaded from a local file."""
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The Nova server (instance) resource type: its properties, its API calls, and changing it in place."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Mapping
 from typing import Any

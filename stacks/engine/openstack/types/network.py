@@ -1,7 +1,5 @@
 """Neutron: networks, subnets, security groups and rules, quotas and RBAC policies."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Callable
 from typing import Any
@@ -107,7 +105,7 @@ def _subnets_overlap(old: Inputs, new: Inputs) -> bool:
         return False
     try:
         return ipaddress.ip_network(old["cidr"]).overlaps(ipaddress.ip_network(new["cidr"]))
-    except (KeyError, ValueError, TypeError):
+    except KeyError, ValueError, TypeError:
         return True
 
 

@@ -1,7 +1,5 @@
 """Nova: the requested and actual NICs of a server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Neutron: ports and floating IPs."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

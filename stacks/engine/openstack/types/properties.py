@@ -1,7 +1,5 @@
 """Properties shared by several resource types, and the hooks that set Neutron's tags with a separate call."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from stacks.engine.openstack.api import OpenStackApi

@@ -1,7 +1,5 @@
 """Quotas as resources: creating one sets the limits, and deleting it restores the defaults."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

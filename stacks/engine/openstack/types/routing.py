@@ -1,7 +1,5 @@
 """Neutron: routers, their interfaces and their routes."""
 
-from __future__ import annotations
-
 import threading
 from collections import defaultdict
 

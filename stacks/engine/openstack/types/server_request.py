@@ -1,7 +1,5 @@
 """Nova: builds the request that creates a server."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Nova: reads, waits for and changes a server's status."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from stacks.engine.openstack.api import OpenStackApi

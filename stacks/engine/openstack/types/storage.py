@@ -1,7 +1,5 @@
 """Cinder: volumes and quotas."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from urllib.parse import quote
 

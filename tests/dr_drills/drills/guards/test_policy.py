@@ -1,7 +1,5 @@
 """The policy that permits or refuses a drill on production."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime

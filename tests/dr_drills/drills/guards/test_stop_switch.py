@@ -1,7 +1,5 @@
 """The stop switch and `drill stop`, between several operators' machines and a real etcd cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

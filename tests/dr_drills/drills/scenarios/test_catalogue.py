@@ -1,7 +1,5 @@
 """The built-in scenarios can each be loaded, resolved against the Quanzhou topology, and planned."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Errors in scenario files are reported with their location."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

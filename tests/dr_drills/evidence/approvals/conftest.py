@@ -1,7 +1,5 @@
 """Fixtures for approvals: an SSH key per person, and a cloud whose supervising party has a key."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Tests which approvals, signed with real keys, are accepted and which are rejected."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests that only an approvers list signed by the supervising party is trusted."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.evidence.approvals.approvers_file import get_signed_approvers_digest, load_approvers

@@ -1,7 +1,5 @@
 """The approvers file in force follows the last deployment."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """Approvers files and keys as people write them: each works as `ssh-keygen` judges it, or gets its cause."""
 
-from __future__ import annotations
-
 import codecs
 import re
 import subprocess

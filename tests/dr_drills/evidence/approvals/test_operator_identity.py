@@ -1,7 +1,5 @@
 """Tests how the operator who runs a command is identified."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A real three-member etcd cluster on loopback addresses, whose members tests can stop individually."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A drill controller that tests run as a subprocess: it starts a journal, prints a line, then dies or waits."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -1,7 +1,5 @@
 """A local directory that stands in for a journal head destination at another site."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests resuming without etcd quorum: from one member's data, and only with two people's signatures."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests the journal on a real etcd cluster: one controller at a time, resuming elsewhere, and loss of quorum."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

@@ -1,7 +1,5 @@
 """Tests the journal file: it is durable, hash-chained, has one writer and is never overwritten."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

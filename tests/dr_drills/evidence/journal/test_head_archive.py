@@ -1,7 +1,5 @@
 """Tests append-only archives of journal heads on a real directory, PostgreSQL table and S3 bucket."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

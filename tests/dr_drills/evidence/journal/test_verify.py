@@ -1,7 +1,5 @@
 """Tests that any change to a journal's bytes is detected and reported with its line."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Writes the run directories of synthetic drills."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Times are seconds since `START`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any

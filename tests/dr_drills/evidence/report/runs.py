@@ -1,7 +1,5 @@
 """Builds the journal events and client attempts of synthetic drills."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The verdicts, page and metrics of a drill that measured the departments' applications."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

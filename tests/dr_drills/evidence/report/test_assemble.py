@@ -1,7 +1,5 @@
 """Tests that a drill report passes only what the journal proves, and reports the rest as failed or unknown."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A client's pause widens the bounds of the outage; the verdict is unknown only if they straddle the objective."""
 
-from __future__ import annotations
-
 import pytest
 
 from commands.drill.summary import summarize_run, summary_table

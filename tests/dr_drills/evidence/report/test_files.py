@@ -1,7 +1,5 @@
 """A run's report files are verified against its journal."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Tests the prediction of step durations from past runs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from dr_drills.evidence.report.history import StepDurationPrediction, predict_step_durations

@@ -1,7 +1,5 @@
 """An incident report is about the users' outage and data, whatever the run's own test clients saw."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.coverage.rehearsals import list_rehearsals

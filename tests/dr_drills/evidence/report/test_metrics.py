@@ -1,7 +1,5 @@
 """Tests the metrics of drills and restore rehearsals, and their upload to the monitoring servers."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from types import SimpleNamespace

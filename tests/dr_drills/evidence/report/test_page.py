@@ -1,7 +1,5 @@
 """Tests that the HTML report is self-contained, escapes all input, and renders in a browser and in print."""
 
-from __future__ import annotations
-
 import html
 import re
 import subprocess

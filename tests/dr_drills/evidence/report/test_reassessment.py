@@ -3,8 +3,6 @@
 Each `drill` archive is a drill in a lab. `synthetic` is that commit's report for a journal that its tests built.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """Tests that approvals can be verified again from the journal alone."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

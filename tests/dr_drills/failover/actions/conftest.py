@@ -1,7 +1,5 @@
 """Fixtures for a real single-member etcd that uses the cloud's certificates."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Iterator

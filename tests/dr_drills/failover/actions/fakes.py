@@ -1,7 +1,5 @@
 """Fakes for running commands, controlling power and fencing sites."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

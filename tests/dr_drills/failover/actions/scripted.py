@@ -1,7 +1,5 @@
 """Scripted cluster states, fake actions, and steps with short timeouts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace

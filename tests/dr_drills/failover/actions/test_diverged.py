@@ -1,7 +1,5 @@
 """Saving the diverged writes of the active sites' servers before a failback."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Restoring a real three-member etcd cluster after two members are lost."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A fence counts only when the firewall rules are read back."""
 
-from __future__ import annotations
-
 from dr_drills.failover.actions.fence import fence_site, unfence_site
 from govcloud.errors import OutsideFailed
 from tests.dr_drills.error_codes import raises_code

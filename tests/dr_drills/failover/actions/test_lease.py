@@ -1,7 +1,5 @@
 """Releasing a lost primary's lease in a real etcd: all keys change atomically, or none does."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Changes through Patroni's REST API, against a scripted server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

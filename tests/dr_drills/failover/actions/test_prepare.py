@@ -1,7 +1,5 @@
 """A switchover is prepared only when the target standby is replaying and nearly caught up."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.failover.actions import prepare

@@ -1,7 +1,5 @@
 """Stopping and starting a site's databases, the proofs that they are off, and proxy routes."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Sequence

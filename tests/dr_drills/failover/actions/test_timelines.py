@@ -1,7 +1,5 @@
 """Finding where the timelines of two clusters diverge."""
 
-from __future__ import annotations
-
 import pytest
 
 from dr_drills.failover.actions.attach import build_attach_transaction

@@ -1,7 +1,5 @@
 """The test write, which leaves no data, against a real PostgreSQL."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

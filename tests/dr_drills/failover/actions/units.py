@@ -1,7 +1,5 @@
 """Fake hosts that each run a real etcd, through a script that imitates the systemd unit."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

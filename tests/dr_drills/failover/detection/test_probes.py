@@ -1,7 +1,5 @@
 """Tests which observers probe a site, and when a missing response counts as unreachable."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests when a site counts as lost: it stays unreachable from two locations and is reachable from none."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

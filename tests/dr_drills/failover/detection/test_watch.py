@@ -1,7 +1,5 @@
 """Tests when the site monitor reports a site as unreachable."""
 
-from __future__ import annotations
-
 from dr_drills.failover.detection.site_loss import SiteProbeResult
 from dr_drills.failover.detection.watch import SiteMonitor, SiteObserver
 

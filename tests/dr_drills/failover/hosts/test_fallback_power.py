@@ -1,7 +1,5 @@
 """Tests the site's power-off command, which is used when Nova does not respond and is confirmed by a query command."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests fencing with real nftables rules; each host is a separate network namespace."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import time

@@ -1,7 +1,5 @@
 """Tests that a server counts as off only when Nova reports it shut off."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

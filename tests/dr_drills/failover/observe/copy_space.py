@@ -1,7 +1,5 @@
 """Every combination of three members' data and states, as the probe readings that each engine would give."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests how probe readings become the cluster state, for healthy and degraded clouds."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any, cast

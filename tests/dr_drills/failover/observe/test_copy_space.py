@@ -1,7 +1,5 @@
 """Whatever data and state three members have, the observer and the planner recover from the newest copy."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

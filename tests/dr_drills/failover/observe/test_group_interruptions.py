@@ -3,8 +3,6 @@
 The members follow their agents' real rules, and the planner sees them through the real observer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 

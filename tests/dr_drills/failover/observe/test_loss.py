@@ -1,7 +1,5 @@
 """Tests the data loss estimate, which uses the write rate read from a real server's WAL."""
 
-from __future__ import annotations
-
 import subprocess
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Which MySQL members count as up to date."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

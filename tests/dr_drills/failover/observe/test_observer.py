@@ -1,7 +1,5 @@
 """The observer adapts its polls to an etcd that has no quorum or responds slowly."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests what counts as progress, and that only progress extends the waits of steps, guards and rolling changes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """How the WAL of two PostgreSQL standbys is compared."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """A small Debian archive, built with dpkg-deb and offered to apt as a local source."""
 
-from __future__ import annotations
-
 import hashlib
 import subprocess
 from dataclasses import dataclass

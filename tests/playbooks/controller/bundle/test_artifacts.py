@@ -1,7 +1,5 @@
 """Fetching artifacts from a local HTTP server and from the topology's folder."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import os

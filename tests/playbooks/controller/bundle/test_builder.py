@@ -1,7 +1,5 @@
 """Building a bundle with the real apt from a small archive, and detecting damage to it."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Lock files are parsed as pip parses them, and every pin needs a hash."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.controller.bundle.locks import Pin, format_requirements, parse_pins

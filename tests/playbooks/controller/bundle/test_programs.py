@@ -1,7 +1,5 @@
 """The Debian packages of programs in a bundle, resolved by the real apt."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 from pathlib import Path

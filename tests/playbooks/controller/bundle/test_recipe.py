@@ -1,7 +1,5 @@
 """A bundle's inputs determine its name, and contradictory inputs are refused before any download."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Debian's metadata is read and written as apt does."""
 
-from __future__ import annotations
-
 import hashlib
 import lzma
 

@@ -1,7 +1,5 @@
 """The checksum list has the format of sha256sum and detects damage."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Versions are ordered as dpkg orders them."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from itertools import product

@@ -1,7 +1,5 @@
 """Reusing the wheels of other bundles."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

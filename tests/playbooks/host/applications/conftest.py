@@ -1,7 +1,5 @@
 """A real PostgreSQL server for the tests of the coordination between an application's hosts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 

@@ -1,7 +1,5 @@
 """A cloud with managed applications, and the settings that its hosts get."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from typing import Any

@@ -1,7 +1,5 @@
 """What `sql_files` must do in every database engine."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path

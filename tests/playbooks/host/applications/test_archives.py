@@ -1,7 +1,5 @@
 """Archives from desktop systems unpack to the same names, contents and modes as a clean one."""
 
-from __future__ import annotations
-
 import struct
 import tarfile
 import zipfile

@@ -1,7 +1,5 @@
 """Artifacts: downloads from a real HTTPS server, safe unpacking, and replacement."""
 
-from __future__ import annotations
-
 import io
 import os
 import pwd

@@ -1,7 +1,5 @@
 """The S3 client of a folder, against a local HTTPS server."""
 
-from __future__ import annotations
-
 import ssl
 from datetime import UTC, datetime
 from http.server import HTTPServer, SimpleHTTPRequestHandler

@@ -1,7 +1,5 @@
 """An instance notices that it has lost the path to its database or cache."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from dataclasses import replace

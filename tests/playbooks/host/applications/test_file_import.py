@@ -1,7 +1,5 @@
 """Existing files go into a real store with their dates: from a mount point, and from an operator's directory."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys
@@ -149,7 +147,7 @@ def test_an_upload_without_a_lookup_replaces_nothing(cluster: Cluster, account: 
     files = {"same": content, "other": content[::-1], "empty": b""}
     for path in files:
         cluster.open_s3(name).put(path, content)
-    entries = [build_directory("a"), build_file("a/new"), *map(build_file, files, files.values())]
+    entries = [build_directory("a"), build_file("a/new"), *map(build_file, files, files.values(), strict=True)]
 
     result = import_entries(cluster.open_bucket(name), entries, print)
 

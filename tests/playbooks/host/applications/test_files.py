@@ -1,7 +1,5 @@
 """Rendering a program's templates in the sandbox, installing its files, and keeping secrets out of messages."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The mount options of each s3fs version. The tests of the object store use real mounts."""
 
-from __future__ import annotations
-
 import os
 import pwd
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Scheduled jobs: their times according to systemd, and their claims in a real PostgreSQL server."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The lease policy, in a seeded simulation of three hosts and a database that fails over and loses writes."""
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import random

@@ -1,7 +1,5 @@
 """The `migrate` hook's coordination, on a real PostgreSQL server."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 

@@ -1,7 +1,5 @@
 """Time limits of hooks, and the kernel timer that ends a frozen agent."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """systemd is asked for the units' states whenever they can have changed, and not every second."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.host.applications import program_units

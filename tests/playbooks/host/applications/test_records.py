@@ -1,7 +1,5 @@
 """Compare-and-swap and the lease on real PostgreSQL servers."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The relay between s3fs and a store that speaks TLS. The tests of the object store use it with real mounts."""
 
-from __future__ import annotations
-
 import ssl
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The order of a rolling update in real Ansible, and what a host refuses because of its peers' health."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

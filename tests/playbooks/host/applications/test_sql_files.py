@@ -1,7 +1,5 @@
 """SQL files that run once, in PostgreSQL. The same cases run in MySQL with the other tests of its member."""
 
-from __future__ import annotations
-
 import psycopg
 import pytest
 

@@ -1,7 +1,5 @@
 """The agent's state machine, on a host whose systemd, HAProxy and clock are simulated."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 import pytest

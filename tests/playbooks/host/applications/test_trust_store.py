@@ -1,7 +1,5 @@
 """The trust stores that MySQL's JDBC URLs name, on a host and in exported files."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

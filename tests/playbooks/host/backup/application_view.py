@@ -3,8 +3,6 @@
 The description has neither owners nor the database's name, so databases of different accounts can be compared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A real PostgreSQL that archives to a real pgBackRest repository in one temporary folder."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

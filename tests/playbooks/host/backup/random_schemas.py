@@ -3,8 +3,6 @@
 An unprivileged owner can run every statement. `application_view.py` describes the result.
 """
 
-from __future__ import annotations
-
 import os
 import random
 from collections.abc import Collection

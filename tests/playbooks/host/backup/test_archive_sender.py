@@ -1,7 +1,5 @@
 """The WAL queues between archive_command and the repositories."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The budget of a real repository and the backups that run within it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

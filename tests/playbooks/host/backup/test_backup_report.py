@@ -1,7 +1,5 @@
 """The metrics that describe the backups."""
 
-from __future__ import annotations
-
 import os
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """When backups are requested, delayed and stopped, with shell commands in place of pgBackRest."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Fuzzes the splitter of psql scripts. test_postgresql_dumps.py also compares it with a real server."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from itertools import chain, repeat

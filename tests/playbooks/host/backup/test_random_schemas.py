@@ -1,7 +1,5 @@
 """Checks the schema generator and the description of an application's view against PostgreSQL's own programs."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 

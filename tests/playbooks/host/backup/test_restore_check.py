@@ -1,7 +1,5 @@
 """How a restored backup is compared with the primary, and how differences are reported."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """All three kinds of restore, from a real repository whose WAL raises the server's limits after the base backup."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A real PostgreSQL server with the databases that a topology's applications need."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass

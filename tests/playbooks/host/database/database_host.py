@@ -1,7 +1,5 @@
 """Real PostgreSQL servers in a temporary directory, with the host programs of role patroni relocated to it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Real Patroni nodes on loopback, each with its own copy of the host programs of role patroni."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """The applications' databases in one real cluster: creation, isolation, connection limits and retirement."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """After a boot, a former primary does not start beside a cluster that took over."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """When a standby may be overwritten, which WAL it needs, and how much slots may hold."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

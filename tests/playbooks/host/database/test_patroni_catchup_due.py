@@ -1,7 +1,5 @@
 """The catch-up service skips a run only while a real server replicates and nothing has changed."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 

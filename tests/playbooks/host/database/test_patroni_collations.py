@@ -1,7 +1,5 @@
 """The collation and time zone of an application's database, from the topology to what its sessions see."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Passwords are compared with what PostgreSQL stores, so that only a changed one is set."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import ExitStack
 

@@ -1,7 +1,5 @@
 """A real former primary is rewound only after the commits that may have been acknowledged are saved."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

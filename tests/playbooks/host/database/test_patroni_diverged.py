@@ -1,7 +1,5 @@
 """Tests counting and saving the commits after a timeline fork, on the data of a real PostgreSQL server."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Patroni's dynamic configuration is patched to the declared state; only plans change a cluster's role."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

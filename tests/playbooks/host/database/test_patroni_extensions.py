@@ -1,7 +1,5 @@
 """Declared extensions on a real server: PostGIS works for its application, which gains nothing else by it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import get_args
 

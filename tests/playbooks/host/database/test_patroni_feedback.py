@@ -1,7 +1,5 @@
 """The slot of an absent replica keeps its WAL but does not hold back vacuum."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.host.database.patroni_feedback import clear_inactive_slot_xmins

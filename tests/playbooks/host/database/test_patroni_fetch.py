@@ -1,7 +1,5 @@
 """WAL is fetched from whichever archive has it, and one failed attempt is not the end."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """With the settings that a forced failback writes, real Patroni nodes take the primary back from a promoted DR site."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Real Patroni: PostgreSQL hangs on the primary, and resumes when its successor has acknowledged writes and is down."""
 
-from __future__ import annotations
-
 import json
 import signal
 import time

@@ -1,7 +1,5 @@
 """Who may take the leader key, and what a promotion records. failover/test_safety_model.py covers the timing."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

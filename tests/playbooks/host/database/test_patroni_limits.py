@@ -1,7 +1,5 @@
 """Size limits and temporary files of the applications' databases, on real PostgreSQL servers."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

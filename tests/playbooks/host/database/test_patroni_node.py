@@ -1,7 +1,5 @@
 """A database node stops for new settings only while the others of its cluster run."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable

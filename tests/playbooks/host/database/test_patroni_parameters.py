@@ -1,7 +1,5 @@
 """A real PostgreSQL on loopback with the logging and timeout parameters of the role patroni."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import closing

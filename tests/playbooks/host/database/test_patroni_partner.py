@@ -1,7 +1,5 @@
 """Real Patroni at three sites: every commit of a strict database waits for a second site, and the DR site knows when."""
 
-from __future__ import annotations
-
 import json
 import signal
 import time

@@ -1,7 +1,5 @@
 """Waits end on lack of progress, however long the work takes."""
 
-from __future__ import annotations
-
 import itertools
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """When and how the catch-up service re-seeds a real standby."""
 
-from __future__ import annotations
-
 import os
 import signal
 

@@ -1,7 +1,5 @@
 """Real Patroni: a node's data directory returns from an earlier snapshot, or empty."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

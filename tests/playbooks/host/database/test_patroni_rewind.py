@@ -1,7 +1,5 @@
 """A former primary is rewound with archived WAL, and failures are recorded; tests/lab/test_year.py kills a real one."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import subprocess

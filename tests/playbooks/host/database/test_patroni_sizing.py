@@ -1,7 +1,5 @@
 """Derived parameters follow the host, and a declared one is tried before any server gets it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

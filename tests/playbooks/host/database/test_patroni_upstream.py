@@ -1,7 +1,5 @@
 """The DR standby follows a failover at once, because the commits of a strict database then wait for it."""
 
-from __future__ import annotations
-
 import signal
 
 import psutil

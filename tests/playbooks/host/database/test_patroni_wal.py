@@ -1,7 +1,5 @@
 """How far two servers share their WAL, and whether a server has a recorded position."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

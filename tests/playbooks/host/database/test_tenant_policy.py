@@ -1,7 +1,5 @@
 """Whom the tenant watch blames, in situations that are too large or too long for a test server."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

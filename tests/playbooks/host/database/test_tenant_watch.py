@@ -1,7 +1,5 @@
 """One department's accidents on a real PostgreSQL server, with and without the tenant watch."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import struct

@@ -1,7 +1,5 @@
 """A mover, and a lease on it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

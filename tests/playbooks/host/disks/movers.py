@@ -1,7 +1,5 @@
 """Movers that are this machine. Their volumes are files, and each call brings its code, as it does over SSH."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """How a volume's device is found, and how a real block device is read and written."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from random import Random

@@ -1,7 +1,5 @@
 """Diffs in rbd's format. tests/operations/protection/test_rbd.py applies those of a real Ceph."""
 
-from __future__ import annotations
-
 import io
 from contextlib import suppress
 from random import Random

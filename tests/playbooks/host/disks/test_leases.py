@@ -1,7 +1,5 @@
 """A lease has one holder, and only that holder's calls write."""
 
-from __future__ import annotations
-
 import pytest
 
 from playbooks.controller.calls import CallFailed

@@ -1,7 +1,5 @@
 """Scans between two calls over TLS, and a receiver's answer to a sender that breaks the protocol."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Failover agents on a real etcd that holds a healthy cluster."""
 
-from __future__ import annotations
-
 import http.client
 import time
 

@@ -1,7 +1,5 @@
 """A cluster of two database hosts as Patroni and the agents leave it in etcd."""
 
-from __future__ import annotations
-
 import json
 
 from playbooks.host.etcd_api import EtcdKeyValue

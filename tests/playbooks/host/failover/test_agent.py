@@ -1,7 +1,5 @@
 """Agents against a real etcd: the handover, its limit and record, and an agent that stops at each of its requests."""
 
-from __future__ import annotations
-
 import json
 import time
 

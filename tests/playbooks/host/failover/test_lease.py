@@ -1,7 +1,5 @@
 """The holder of the leader lease is followed on a real etcd, by watching it and by reading it."""
 
-from __future__ import annotations
-
 import http.client
 import queue
 import socket

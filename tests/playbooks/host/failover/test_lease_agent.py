@@ -1,7 +1,5 @@
 """The agent routes writes to the lease holder, never to two servers, and keeps the last known holder."""
 
-from __future__ import annotations
-
 import socket
 import socketserver
 import threading

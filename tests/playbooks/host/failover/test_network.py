@@ -1,7 +1,5 @@
 """Real pings and connection resets, in a network namespace of the test's own."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """When a handover is permitted: each refusal, and every combination of one-way link failures."""
 
-from __future__ import annotations
-
 import json
 from itertools import permutations, product
 

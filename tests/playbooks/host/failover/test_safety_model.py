@@ -5,8 +5,6 @@ host may crash any number of times. That covers every partition, every paused or
 agent acts whether or not the primary is alive, so every handover may be a false alarm.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections import deque

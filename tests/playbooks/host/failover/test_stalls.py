@@ -1,7 +1,5 @@
 """The stall watch against a real etcd, and its probes against a real PostgreSQL whose processes are paused."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """Two databases on real PostgreSQL servers, with the accounts that the agent creates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from secrets import token_hex

@@ -1,7 +1,5 @@
 """The migration of a database between real PostgreSQL databases: one side is open, and it has every row."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from itertools import count

@@ -1,7 +1,5 @@
 """After the cut-over and the roll-back of a generated schema, the application sees what it saw before."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Data flows between real PostgreSQL servers: every row arrives, or the flow says why not."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from threading import Event

@@ -1,7 +1,5 @@
 """A cut-over passes only if the two databases have the same definitions and give the same answers."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The CPU time of the agent beside that of a native subscription, for the same backlog. Run it on an idle machine."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from pathlib import Path

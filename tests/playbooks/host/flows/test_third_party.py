@@ -1,7 +1,5 @@
 """Schemas that others wrote go through a cut-over and a roll-back, with pg_dump as the judge."""
 
-from __future__ import annotations
-
 import gzip
 
 import pytest

@@ -1,7 +1,5 @@
 """From a real Alertmanager, with the role's routes, through the relay to mocks of the receivers."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import smtplib

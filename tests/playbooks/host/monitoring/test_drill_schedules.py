@@ -1,7 +1,5 @@
 """The alerts about scheduled drills, from the files that a deploy and the controllers write on a monitoring server."""
 
-from __future__ import annotations
-
 import subprocess
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Logs on a monitoring server are compressed after a day, and kept for six months unless they would fill the volume."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """An object store for restic: MinIO, behind a proxy that adds TLS and the status page, as a deployed store's does."""
 
-from __future__ import annotations
-
 import select
 import socket
 import socketserver

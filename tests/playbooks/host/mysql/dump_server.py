@@ -1,7 +1,5 @@
 """A real server with the temporary server's options, into which many dumps are loaded in turn."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """A real MySQL group of three members with their agents, each at a site of its own, and clients that keep a ledger."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator

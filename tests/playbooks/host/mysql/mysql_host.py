@@ -1,7 +1,5 @@
 """A real MySQL member with its agent and backups, from the role's own files. It serves alone, as after a takeover."""
 
-from __future__ import annotations
-
 import json
 import os
 import ssl

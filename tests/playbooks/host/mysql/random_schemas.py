@@ -1,7 +1,5 @@
 """Random tables with awkward names and values, and queries that read a database without any of govcloud's code."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A private network for each of several sites, with links between them that have a latency and can be cut."""
 
-from __future__ import annotations
-
 import ctypes
 import fcntl
 import heapq

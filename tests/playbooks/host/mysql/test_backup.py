@@ -1,7 +1,5 @@
 """Which snapshots a restore uses, and which expire."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Backups and restores of a real server whose copies fail, whose prunes are killed, or whose data is unusual."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

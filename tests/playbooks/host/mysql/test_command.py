@@ -1,7 +1,5 @@
 """The actions of `govcloud-mysql` on a real server. They share one module, because each module starts its own."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Finding the commit time of a member's newest transaction in its logs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

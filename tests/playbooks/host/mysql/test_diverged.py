@@ -1,7 +1,5 @@
 """Saving the transactions that the primary lacks. A script plays mysqlbinlog, with lines as 8.4.2 prints them."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from types import SimpleNamespace

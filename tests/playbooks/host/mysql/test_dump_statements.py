@@ -1,7 +1,5 @@
 """The statement splitter. Random files are assembled from known statements and tokens, which are the oracle."""
 
-from __future__ import annotations
-
 import itertools
 import random
 import tracemalloc

@@ -1,7 +1,5 @@
 """Dumps of each exporter on a real server: they load with their values, or are refused with their cause."""
 
-from __future__ import annotations
-
 import random
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What a member's agent decides: whether clients are admitted, and how the member gets back into a group."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

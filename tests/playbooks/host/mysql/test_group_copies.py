@@ -1,7 +1,5 @@
 """The agents' decisions for every combination of the members' data and states, judged by the true history."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from itertools import combinations, product

@@ -1,7 +1,5 @@
 """Arithmetic on sets of GTIDs."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

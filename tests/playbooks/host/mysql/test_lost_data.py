@@ -1,7 +1,5 @@
 """A real server that has lost all its data admits no application until its backups are restored."""
 
-from __future__ import annotations
-
 import pymysql
 import pytest
 

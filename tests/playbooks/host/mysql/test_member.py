@@ -1,7 +1,5 @@
 """Asking the other members' agents, and entering a group."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from types import SimpleNamespace

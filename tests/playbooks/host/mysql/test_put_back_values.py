@@ -1,7 +1,5 @@
 """What a put-back must keep besides the text of the rows: the types inside JSON, and the identifiers already issued."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """The logs that a replica's agent keeps, and its record that it alone confirms the primary's commits."""
 
-from __future__ import annotations
-
 import io
 import struct
 import time

@@ -1,7 +1,5 @@
 """What an application's install scripts and migrations need of a real member."""
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A real group of three keeps every acknowledged write on disk at two sites, and says when it can prove that."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Iterator

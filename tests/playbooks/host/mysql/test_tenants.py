@@ -1,7 +1,5 @@
 """What a real MySQL member and its agent do about one department's mistakes."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, nullcontext

@@ -1,7 +1,5 @@
 """Simultaneous appends to one file from several hosts, with a ledger of those that were acknowledged."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@ Nothing replicates between the servers, so one that misses a write stays behind 
 therefore waits for every server that runs, where a deployed store leaves a slow one to replication.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

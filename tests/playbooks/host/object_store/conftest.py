@@ -1,7 +1,5 @@
 """The object store that the tests of a module share. Each test uses an account of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Seeded changes to a bucket, and a model of its content that uses only the acknowledgements and the test's clock."""
 
-from __future__ import annotations
-
 import random
 import time
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """A seeded workload for a folder that several hosts use, and the model that judges what each of them reads."""
 
-from __future__ import annotations
-
 import errno
 import json
 import random

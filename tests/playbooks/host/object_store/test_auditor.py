@@ -1,7 +1,5 @@
 """The audit of checksums on a real store."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.playbooks.host.object_store.cluster import NEEDS_STORE, Cluster

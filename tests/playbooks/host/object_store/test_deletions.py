@@ -1,7 +1,5 @@
 """A server of a real store that returns after more than 30 days brings no deleted object back."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

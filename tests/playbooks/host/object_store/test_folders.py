@@ -1,7 +1,5 @@
 """Folders on a real store with real mounts: what another host sees after a close, also when a replica is behind."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Every acknowledged version on a real store is live or in the history, whatever the clocks and other writers do."""
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 

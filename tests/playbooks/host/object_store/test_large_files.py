@@ -1,7 +1,5 @@
 """Large files on one server, with a lowered size limit and a history copy that takes as long as for gigabytes."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """A listing names every acknowledged object, even while a slow disk keeps Swift's databases locked."""
 
-from __future__ import annotations
-
 import fcntl
 import time
 from collections.abc import Iterator

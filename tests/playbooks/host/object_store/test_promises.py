@@ -1,7 +1,5 @@
 """Of two conflicting writes to a real store, one fails: through s3fs and through an S3 client."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """A bucket on a real store returns its current content or an error, also through a site that missed changes."""
 
-from __future__ import annotations
-
 import pytest
 from obstore.exceptions import GenericError
 from obstore.store import S3Store

@@ -1,7 +1,5 @@
 """History and restores on a real store: what comes back, and what an application's own key cannot destroy."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

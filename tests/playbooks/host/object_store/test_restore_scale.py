@@ -1,7 +1,5 @@
 """Time and memory of a restore with very long listings. `make bench` runs this."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

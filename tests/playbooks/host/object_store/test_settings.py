@@ -1,7 +1,5 @@
 """Where the object store puts partitions, when it replicates them, and when one site writes alone."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """When an object store server with a stalled volume withdraws its replica."""
 
-from __future__ import annotations
-
 import os
 import time
 

@@ -1,7 +1,5 @@
 """A real etcd member behind a real access filter on loopback, with the role's settings and mutual TLS."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl

@@ -1,7 +1,5 @@
 """The etcd access filter between a real etcd and the hosts' own client code, and its nftables rules."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """An etcd member without data starts only where that cannot lose committed data."""
 
-from __future__ import annotations
-
 import json
 import time
 from dataclasses import replace

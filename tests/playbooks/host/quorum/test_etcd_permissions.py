@@ -1,7 +1,5 @@
 """What each host of a cloud may send to etcd, with the accounts that the inventory derives."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

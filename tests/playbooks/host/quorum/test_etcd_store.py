@@ -1,7 +1,5 @@
 """A real etcd cluster grows from three members to five and shrinks again while a client writes."""
 
-from __future__ import annotations
-
 import base64
 import os
 import ssl

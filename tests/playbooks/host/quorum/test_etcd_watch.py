@@ -1,7 +1,5 @@
 """The etcd disk watch with three real members, each on a loop device of its own that the tests freeze."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """Gives each test module its own three Redis hosts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

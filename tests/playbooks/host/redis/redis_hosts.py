@@ -1,7 +1,5 @@
 """Three real Redis hosts with their Sentinels and agents, from the role's own files. The client is redis-cli."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess
@@ -149,10 +147,10 @@ def _derive_variables() -> dict[str, dict[str, Any]]:
     return {name: {**variables[name], "cache_passwords": {"caches": PASSWORDS}} for name in names}
 
 
-def _configure_host(host: LocalHost, files: list[dict[str, Any]], caches: list[dict[str, Any]], sentinel: str) -> None:
+def _configure_host(host: LocalHost, files: list[dict[str, Any]], caches: list[dict[str, Any]], watcher: str) -> None:
     host.install_files(files)
     host.create_folders("redis", HOME)
-    servers = [*caches, {"path": f"{HOME}/sentinel.conf", "owner": "redis", "mode": "0600", "content": sentinel}]
+    servers = [*caches, {"path": f"{HOME}/sentinel.conf", "owner": "redis", "mode": "0600", "content": watcher}]
     # Peers know each other by their source addresses, which on loopback would be those of the destinations.
     host.install_files(file | {"content": f"{file['content']}\nbind-source-addr {host.address}\n"} for file in servers)
 

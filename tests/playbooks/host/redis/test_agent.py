@@ -1,7 +1,5 @@
 """Replication, authentication and failover of real Redis servers, under Sentinel and the agents."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.playbooks.host.redis.redis_hosts import (

@@ -1,7 +1,5 @@
 """Restarts of real Redis servers in the role's order, while a client writes."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Long host tasks: they live as long as they make progress, and never run beside their repeat."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

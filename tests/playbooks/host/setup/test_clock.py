@@ -1,7 +1,5 @@
 """A new host's clock is set from a time server, and no other host's is. No test here sets a real clock."""
 
-from __future__ import annotations
-
 import re
 import runpy
 import time

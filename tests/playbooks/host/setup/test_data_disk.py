@@ -1,7 +1,5 @@
 """A host's data volume, with real file systems on loop devices and a fake systemd."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Files are written atomically and only when they differ, and their follow-up actions survive a kill."""
 
-from __future__ import annotations
-
 import json
 import os
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """A repository reuses files of earlier bundles for a new one, after verifying their checksums."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

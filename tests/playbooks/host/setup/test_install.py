@@ -1,7 +1,5 @@
 """The host package is switched in one step, so its programs run at every moment of an installation."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Updates of Python environments, with the real pip, local wheels and a small disk."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

@@ -1,7 +1,5 @@
 """Creates valid and invalid TLS certificates for local test servers."""
 
-from __future__ import annotations
-
 import ipaddress
 import ssl
 from datetime import UTC, datetime, timedelta

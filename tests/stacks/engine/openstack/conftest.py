@@ -1,7 +1,5 @@
 """Fixtures for a fake site and a provider that is logged in to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A fake site: Keystone and the other APIs on a local HTTP server, with scripted responses and faults."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

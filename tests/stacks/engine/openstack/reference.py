@@ -1,7 +1,5 @@
 """The input flags of terraform-provider-openstack 3.4.0, which the bridged Pulumi provider wraps."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 FORCES_NEW: Mapping[str, str] = {

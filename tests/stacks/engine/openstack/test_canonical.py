@@ -1,7 +1,5 @@
 """Tests of the canonical forms in which values are compared."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

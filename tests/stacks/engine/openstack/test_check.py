@@ -1,7 +1,5 @@
 """Tests of the input check that precedes any API call: defaults, generated names and rejections."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

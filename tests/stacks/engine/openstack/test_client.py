@@ -1,7 +1,5 @@
 """Tests of the HTTP client against a local server that injects faults."""
 
-from __future__ import annotations
-
 import logging
 import socket
 import time

@@ -1,7 +1,5 @@
 """Tests of comparing API timestamps when clocks differ."""
 
-from __future__ import annotations
-
 import pytest
 
 from stacks.engine.openstack.clocks import (

@@ -1,7 +1,5 @@
 """Tests of the provider functions that look up one object."""
 
-from __future__ import annotations
-
 import importlib
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of logging in with a clouds.yaml entry or with provider inputs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of the diff rules that go beyond the flags of each input."""
 
-from __future__ import annotations
-
 import hashlib
 from typing import Any
 

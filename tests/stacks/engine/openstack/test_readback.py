@@ -1,7 +1,5 @@
 """Tests of changes that a site accepts and then does not apply, or applies in its own way."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests of API rejections: exceeded quotas, permanent failures and requests that may have started."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests of create, read, update, delete and find against a local server, including failed calls."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime

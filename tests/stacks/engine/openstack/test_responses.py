@@ -1,7 +1,5 @@
 """Tests of how API responses are classified and reported."""
 
-from __future__ import annotations
-
 import json
 from email.utils import formatdate
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that a size change which the site does not apply is reported as a failure."""
 
-from __future__ import annotations
-
 import pytest
 
 from stacks.engine.openstack.provider import OpenStackProvider

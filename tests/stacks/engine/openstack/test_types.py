@@ -1,7 +1,5 @@
 """Tests that compare the resource type specs with the SDK's classes and the wrapped Terraform provider."""
 
-from __future__ import annotations
-
 import inspect
 from functools import cache
 from importlib.metadata import version

@@ -116,7 +116,7 @@ class Database:
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
-        self._parameters = build_connection_parameters(settings) | {
+        self._parameters: dict[str, Any] = build_connection_parameters(settings) | {
             "autocommit": True,
             "seconds": settings.request_seconds,
         }
