@@ -7,9 +7,10 @@ from typing import Any
 from urllib.parse import urljoin, urlsplit
 
 from keystoneauth1 import exceptions
-from keystoneauth1.session import Session
+from keystoneauth1.session import Session, TCPKeepAliveAdapter
 from requests import Response
 
+from stacks.connections import OutsideAdapter
 from stacks.endpoints import PROJECT_PLACEHOLDER
 
 _LOGIN_PATH = "/auth/tokens"
@@ -25,6 +26,10 @@ def forget_rejected_logins() -> None:
     _rejected_logins.clear()
 
 
+class _Adapter(OutsideAdapter, TCPKeepAliveAdapter):
+    """Keeps keystoneauth's socket options."""
+
+
 class ApiSession(Session):
     """A keystoneauth session that retries rate-limited requests and never sends its token to a redirect's host.
 
@@ -37,6 +42,8 @@ class ApiSession(Session):
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
+        if not (settings.get("tls_ciphers") or settings.get("tls_min_version")):  # these need keystoneauth's context
+            self.session.mount("https://", _Adapter())
         self.session.hooks["response"].append(_confine_redirect)
         self._requested_paths: set[str] = set()
 

@@ -2,6 +2,7 @@
 
 import os
 import socket
+import ssl
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
@@ -9,9 +10,35 @@ from typing import Any
 from urllib.parse import unquote, urlsplit
 
 import urllib3
+from requests.adapters import HTTPAdapter
 from requests.utils import DEFAULT_CA_BUNDLE_PATH, get_environ_proxies, select_proxy
 from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
+from urllib3.util import create_urllib3_context
+
+
+def create_outside_context(*, is_verified: bool = True) -> ssl.SSLContext:
+    """Return a TLS context for a server whose certificate govcloud has not issued. It trusts no CA yet.
+
+    It omits Python's strict checks of the certificates' form. Private CAs often leave out key identifiers or key usage,
+    and curl and Pulumi's provider accept that. The chain, the dates and the name are still verified.
+    """
+    required = ssl.CERT_REQUIRED if is_verified else ssl.CERT_NONE
+    return create_urllib3_context(cert_reqs=required, verify_flags=ssl.VERIFY_X509_PARTIAL_CHAIN)
+
+
+class OutsideAdapter(HTTPAdapter):
+    """Makes `requests` use `create_outside_context`, with one context for each set of CAs and client certificate."""
+
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**settings)
+        self._contexts: dict[object, ssl.SSLContext] = {}
+
+    def build_connection_pool_key_attributes(self, request: Any, verify: Any, cert: Any = None) -> Any:
+        host, settings = super().build_connection_pool_key_attributes(request, verify, cert)
+        if (key := (verify, str(cert))) not in self._contexts:
+            self._contexts[key] = create_outside_context(is_verified=bool(verify))
+        return host, {**settings, "ssl_context": self._contexts[key]}
 
 
 @cache
@@ -58,15 +85,20 @@ def create_pool_manager(proxy: str, idle_timeout: float, **settings: Any) -> url
     return manager
 
 
-def tls_settings(verify: bool | str) -> dict[str, str | None]:  # noqa: FBT001 - same signature as in requests
+def tls_settings(verify: bool | str) -> dict[str, Any]:  # noqa: FBT001 - same signature as in requests
     """Return the pool settings that verify certificates as `requests` does for the same `verify` value."""
+    context = create_outside_context(is_verified=bool(verify))
     if not verify:
-        return {"cert_reqs": "CERT_NONE"}
+        return {"ssl_context": context, "cert_reqs": "CERT_NONE"}
     named = (
         verify if isinstance(verify, str) else os.environ.get("REQUESTS_CA_BUNDLE") or os.environ.get("CURL_CA_BUNDLE")
     )
     bundle = named or DEFAULT_CA_BUNDLE_PATH
-    return {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir" if Path(bundle).is_dir() else "ca_certs": bundle}
+    return {
+        "ssl_context": context,
+        "cert_reqs": "CERT_REQUIRED",
+        "ca_cert_dir" if Path(bundle).is_dir() else "ca_certs": bundle,
+    }
 
 
 def proxy_for_url(url: str) -> str:

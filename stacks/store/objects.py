@@ -196,6 +196,7 @@ def list_versioned_names(where: str, settings: BucketSettings, prefix: str) -> l
 def _list_pages(settings: BucketSettings, prefix: str) -> Iterator[str]:
     # Like obstore, trust the system's certificates and the configured ones.
     context = ssl.create_default_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # obstore accepts a private CA without key identifiers
     if settings.ca_certificates:
         context.load_verify_locations(cadata=settings.ca_certificates)
     query = {"versions": "", "prefix": f"{settings.prefix}/{prefix}".lstrip("/")}

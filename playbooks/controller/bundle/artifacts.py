@@ -94,8 +94,12 @@ def _download_chunks(artifact: BundleArtifact, url: str) -> Generator[bytes]:
     import requests  # noqa: PLC0415 - every command that looks for the bundle imports this module
     import urllib3  # noqa: PLC0415 - as above
 
+    from stacks.connections import OutsideAdapter  # noqa: PLC0415 - as above
+
+    session, headers = requests.Session(), {"Accept-Encoding": "identity"}
+    session.mount("https://", OutsideAdapter())
     try:
-        with requests.get(url, stream=True, timeout=STALL_TIMEOUT_S, headers={"Accept-Encoding": "identity"}) as reply:
+        with session, session.get(url, stream=True, timeout=STALL_TIMEOUT_S, headers=headers) as reply:
             if reply.status_code != requests.codes.ok:
                 raise _build_download_error(artifact, f"HTTP {reply.status_code}")
             if (length := reply.headers.get("Content-Length", "")).isdecimal():

@@ -64,6 +64,7 @@ def post(url: str, body: Any, error_key: str, parameters: dict[str, str]) -> Non
 
 def send_mail(mail: Any, password: str, text: str) -> None:
     message, context = EmailMessage(), ssl.create_default_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # a private CA often leaves out key identifiers
     headers = {"From": mail["sender"], "To": ", ".join(mail["to"]), "Subject": text.partition("\n")[0]}
     for name, value in {**headers, "Date": formatdate(), "Message-ID": make_msgid(domain="govcloud")}.items():
         message[name] = value

@@ -22,7 +22,10 @@ def _name(text: str) -> x509.Name:
 
 
 def secured(folder: Path, address: str = "127.0.0.1", days: tuple[int, int] = (-1, 1)) -> tuple[ssl.SSLContext, Path]:
-    """Return a server's TLS context and CA file; the certificate is for `address` and valid for `days` from now."""
+    """Return a server's TLS context and CA file; the certificate is for `address` and valid for `days` from now.
+
+    Like many private CAs, this one sets no key identifiers and no key usage.
+    """
     now = datetime.now(UTC)
     authority = (
         x509.CertificateBuilder()
