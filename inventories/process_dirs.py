@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from functools import cache
 from pathlib import Path
+from subprocess import DEVNULL, Popen
 
 from inventories.runtime import remove_directory
 
@@ -65,18 +66,13 @@ def read_process_start_time(process: int) -> str:
 
 
 @cache
-def _spawn_cleanup_process(folder: Path) -> None:
+def _spawn_cleanup_process(folder: Path) -> Popen[bytes]:
     """Spawn a detached shell that removes `folder` when the current process exits, which it detects through a pipe."""
     read_end, _held = os.pipe()
-    null = os.open(os.devnull, os.O_RDWR)
+    argv = ["/bin/sh", "-c", CLEANUP_COMMAND, "sh", str(folder)]
     try:
-        os.posix_spawn(
-            "/bin/sh",
-            ["sh", "-c", CLEANUP_COMMAND, "sh", str(folder)],
-            {"PATH": os.defpath},
-            file_actions=[(os.POSIX_SPAWN_DUP2, read_end, 0), *((os.POSIX_SPAWN_DUP2, null, out) for out in (1, 2))],
-            setsid=True,
+        return Popen(
+            argv, stdin=read_end, stdout=DEVNULL, stderr=DEVNULL, env={"PATH": os.defpath}, start_new_session=True
         )
     finally:
         os.close(read_end)
-        os.close(null)

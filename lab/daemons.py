@@ -3,12 +3,12 @@
 import fcntl
 import os
 import subprocess
+import sys
 from pathlib import Path
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text
 from lab.commands import inherited_environment
-from lab.openstack.install import PYTHON
 from lab.processes import lock_holder
 
 READY_TIMEOUT_S = 30.0
@@ -31,11 +31,11 @@ def start_daemon(module: str, spec: Path, lock: Path, log: Path) -> bool:
         try:
             subprocess.run(
                 ["govlab", "-S", "-m", module, spec],  # argv[0] is the process name that `lab down` searches for
-                executable=PYTHON,
+                executable=sys.executable,
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=output,
-                env={**inherited_environment(), "PYTHONPATH": str(TREE)},
+                env={**inherited_environment(), "PYTHONPATH": str(TREE), "PYTHONHOME": sys.base_prefix},
                 timeout=READY_TIMEOUT_S,
                 check=True,
             )

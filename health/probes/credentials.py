@@ -1,10 +1,11 @@
 """The CA that probes trust, and the credentials they authenticate with."""
 
-import os
 import ssl
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import lru_cache
+from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Self
 
 if TYPE_CHECKING:
@@ -52,16 +53,9 @@ def _build_tls_context(ca_certificate: str, certificate: str, key: str) -> ssl.S
     return tls
 
 
-class memory_file:  # noqa: N801 - named like a function because it is used as a context manager
-    """A context manager that exposes a text as an in-memory file and yields its path; nothing is written to disk."""
-
-    def __init__(self, text: str) -> None:
-        self._text = text
-
-    def __enter__(self) -> str:
-        self._file = os.memfd_create("govcloud", os.MFD_CLOEXEC)
-        os.write(self._file, self._text.encode())
-        return f"/proc/self/fd/{self._file}"
-
-    def __exit__(self, *_: object) -> None:
-        os.close(self._file)
+@contextmanager
+def memory_file(text: str) -> Iterator[str]:
+    """Yield the path of a nameless file in memory that holds a text; nothing is written to disk."""
+    with TemporaryFile(buffering=0, dir="/dev/shm") as file:  # portable builds of Python lack os.memfd_create
+        file.write(text.encode())
+        yield f"/proc/self/fd/{file.fileno()}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import select
 import socket
 import ssl
@@ -10,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from tempfile import TemporaryFile
 
 from playbooks.host.calls import Failed
 
@@ -38,7 +38,7 @@ def build_context(tls: Tls, *, is_server: bool) -> ssl.SSLContext:
     context.check_hostname, context.verify_mode = False, ssl.CERT_REQUIRED
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     context.load_verify_locations(cadata=tls.ca)
-    with os.fdopen(os.memfd_create("tls"), "w") as file:  # the library loads a key only from a path
+    with TemporaryFile("w", dir="/dev/shm") as file:  # the library loads a key only from a path
         print(tls.certificate, tls.key, sep="\n", file=file, flush=True)
         context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
     return context

@@ -121,7 +121,8 @@ def test_ledger_path_follows_file_or_folder(tmp_path: Path) -> None:
         ("version: 1\nsites: 5\n", "T402", 2),
         ("version: 1\nretired: {departments: 5}\n", "T402", 2),
         ("version: 1\nsites: &x {a: 1}\ndepartments: *x\n", "T402", 3),
-        ("version: 1\nsites: " + "[" * 5000, "T402", 2),
+        ("version: 1\nsites: " + "[" * 900, "T402", 2),
+        ("version: 1\nsites: " + "[" * 5000, "T401", 2),  # libyaml's own limit
         ("version: 1\nsitez: {a: 1}\n", "T404", 2),
         ("version: 1\nsites: {a: 1}\nsites: {a: 2}\n", "T404", 3),
         ("version: 1\ndepartments:\n  a: 1\n  a: 2\n", "T404", 4),

@@ -21,7 +21,7 @@ class RawEntry(zipfile.ZipInfo):
     raw = b""
 
     def _encodeFilenameFlags(self):  # noqa: N802 - the name that the library calls
-        return self.raw, self.flag_bits
+        return self.raw, self.flag_bits & ~0x800
 
 
 def write_zip(path: Path, entries: dict[bytes, tuple[bytes, int]], system: int, extra=lambda _: b"") -> Path:
