@@ -42,8 +42,7 @@ class ApiSession(Session):
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
-        if not (settings.get("tls_ciphers") or settings.get("tls_min_version")):  # these need keystoneauth's context
-            self.session.mount("https://", _Adapter())
+        self.session.mount("https://", _Adapter())
         self.session.hooks["response"].append(_confine_redirect)
         self._requested_paths: set[str] = set()
 
