@@ -26,7 +26,7 @@ def forget_rejected_logins() -> None:
     _rejected_logins.clear()
 
 
-class _Adapter(OutsideAdapter, TCPKeepAliveAdapter):
+class ApiAdapter(OutsideAdapter, TCPKeepAliveAdapter):
     """Keeps keystoneauth's socket options."""
 
 
@@ -42,7 +42,7 @@ class ApiSession(Session):
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
-        self.session.mount("https://", _Adapter())
+        self.session.mount("https://", ApiAdapter())
         self.session.hooks["response"].append(_confine_redirect)
         self._requested_paths: set[str] = set()
 

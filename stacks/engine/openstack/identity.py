@@ -147,11 +147,9 @@ def get_token_cache(inputs: Mapping[str, Any]) -> KeystoneTokenCache:
 
 def _get_session(login: LoginSettings) -> Any:
     """Return a site's Keystone session. There is one per URL, because a session caches discovery results."""
-    from keystoneauth1.session import TCPKeepAliveAdapter  # noqa: PLC0415 - as in `_log_in`
+    from stacks.api_session import ApiAdapter, ApiSession  # noqa: PLC0415 - as in `_log_in`
 
-    from stacks.api_session import ApiSession  # noqa: PLC0415 - as above
-
-    class ShortConnect(TCPKeepAliveAdapter):
+    class ShortConnect(ApiAdapter):
         def init_poolmanager(self, *args: Any, **more: Any) -> None:
             super().init_poolmanager(*args, **more)
             self.poolmanager.pool_classes_by_scheme = dict(pool_classes(_LOGIN_SECONDS))
