@@ -140,6 +140,47 @@ class LeaderGuard:
         return next((int(file.stem, 16) for file in files if file.read_text() not in {SKIPPED_TIMELINE, ""}), 1)
 
 
+class SettingsRetry:
+    """Repeats a failed write of postgresql.conf, and lets `ha` promote only after it has succeeded.
+
+    Patroni replaces the file with a new one, which a full volume refuses, and then treats the settings as applied. A
+    standby would keep following the old primary, or be promoted with commits that wait for no other server.
+    """
+
+    def __init__(self, ha: Any) -> None:
+        self._postgresql, config = ha.state_handler, ha.state_handler.config
+        self._has_failed = False
+        self._write, config.write_postgresql_conf = config.write_postgresql_conf, self.write
+        self._process, ha.process_healthy_cluster = ha.process_healthy_cluster, self.process
+        self._prepare, ha.process_sync_replication_prepromote = ha.process_sync_replication_prepromote, self.prepare
+
+    def write(self, *arguments: Any) -> None:
+        try:
+            self._write(*arguments)
+        except OSError:
+            self._has_failed = True
+            raise
+        self._has_failed = False
+
+    def process(self) -> Any:
+        self._retry()
+        return self._process()
+
+    def prepare(self) -> bool:
+        return bool(self._prepare()) and self._retry()
+
+    def _retry(self) -> bool:
+        """Return whether postgresql.conf has Patroni's settings."""
+        if self._has_failed:
+            try:
+                self.write()
+            except OSError as error:
+                logger.warning("Cannot write postgresql.conf: %s. Free some space on the data volume.", error)
+                return False
+            self._postgresql.reload()
+        return True
+
+
 def _query_server(login: dict[str, Any], text: str) -> str:
     """Run SQL and return the rows as psql prints them. Raises Refused."""
     try:
@@ -164,6 +205,7 @@ def main() -> None:
         initialize(daemon, *arguments)
         SecondSiteGuard(daemon.ha)
         UpstreamWatch(daemon.ha)
+        SettingsRetry(daemon.ha)
         LeaderGuard(daemon.ha)
 
     keep_standby_names()

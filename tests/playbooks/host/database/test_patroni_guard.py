@@ -11,7 +11,7 @@ import pytest
 
 import playbooks
 from tests.playbooks.host.database.database_host import run_as_postgres
-from tests.playbooks.host.database.patroni_pair import patroni_pair
+from tests.playbooks.host.database.patroni_pair import patroni_pair, three_sites
 
 pytestmark = pytest.mark.slow
 
@@ -114,3 +114,22 @@ def test_rewind_saves_the_writes_that_an_unguarded_patroni_discards(etcd_port) -
         new.wait_for(lambda: list(new.root.glob("diverged/timeline-*/automatic")))
         assert not old.holds(HAS_ROWS)
         assert count_saved_rows(new) == 100
+
+
+def test_failed_write_of_the_settings_is_repeated(etcd_port) -> None:
+    """A read-only data directory refuses a new postgresql.conf, as a full volume does."""
+    with three_sites(etcd_port) as (a, b, dr):
+        for node in (b, dr):
+            node.server.data.chmod(0o500)
+        a.kill()
+        a.expire_lease()
+        dr.patch_config(postgresql={"parameters": {"work_mem": "7MB"}})
+        for node in (b, dr):
+            node.wait_for(lambda node=node: "PermissionError" in (node.root / "log").read_text())
+
+        for node in (b, dr):
+            node.server.data.chmod(0o700)
+
+        b.wait_for(lambda: b.holds("NOT pg_is_in_recovery()"))
+        assert b.server.query("SHOW synchronous_standby_names") == "dr"
+        dr.wait_for(lambda: dr.holds("current_setting('work_mem') = '7MB'"))
