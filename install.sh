@@ -14,7 +14,7 @@ VERSION=$(cat .python-version)
 PYTHON_FITS="import ensurepip, ssl, sys, venv; sys.exit(not sys.version.startswith('$VERSION.'))"
 INSTALL_PYTHON='import asyncio, rattler, sys
 async def install(version, folder):
-    wanted = [f"python {version}.*", "python-gil"]
+    wanted = [f"python {version}.* *_cp" + version.replace(".", "")]  # not the free-threaded build
     packages = await rattler.solve(["conda-forge"], wanted, virtual_packages=rattler.VirtualPackage.detect())
     await rattler.install(packages, folder, show_progress=False)
 asyncio.run(install(*sys.argv[1:]))'
