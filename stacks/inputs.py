@@ -108,6 +108,7 @@ class ServerSet:
     """The identical servers of one application or service at a site. `volume_gb` is 0 for no volume.
 
     `floating` gives each server a floating IP for its users; `entered` gives it one for operators' SSH access.
+    `root_volume_gb` is 0 if the root disk is on the hypervisor.
     """
 
     name: str
@@ -124,6 +125,7 @@ class ServerSet:
     servers: tuple[ServerInput, ...]
     entered: bool = False
     volume_type: str | None = None
+    root_volume_gb: int = 0
 
 
 @dataclass(frozen=True)

@@ -96,8 +96,9 @@ class ServerGroup(pulumi.ComponentResource):
     def _instance(
         self, server: inputs.ServerInput, port: networking.Port, anti_affinity_group: compute.ServerGroup
     ) -> compute.Instance:
-        # Changing the image would rebuild the server and erase its disk, so a new image applies only to new servers.
-        ignore_image = pulumi.ResourceOptions(ignore_changes=["image_id"])
+        # Changing the image or the kind of root disk would erase that disk, so both apply only to new servers.
+        ignore_root = pulumi.ResourceOptions(ignore_changes=["image_id", "block_devices"])
+        image = self._ground.images[self._set.image]
         # The router can be what serves a guest its SSH key. Nova can put servers that it schedules at the same moment
         # on one hypervisor in spite of their group, so each waits for the one before it.
         waits = pulumi.ResourceOptions(depends_on=[*self._zone.routed, *self._instances[-1:]])
@@ -105,13 +106,26 @@ class ServerGroup(pulumi.ComponentResource):
             server.name,
             name=server.name,
             flavor_id=self._ground.flavors[self._set.flavor],
-            image_id=self._ground.images[self._set.image],
+            image_id=None if self._set.root_volume_gb else image,
+            block_devices=[self._root_volume(image)] if self._set.root_volume_gb else None,
             key_pair=self._ground.key.name,
             availability_zone=self._spec.availability_zone,
             networks=[compute.InstanceNetworkArgs(port=port.id)],
             scheduler_hints=[compute.InstanceSchedulerHintArgs(group=anti_affinity_group.id)],
             metadata=self._metadata(),
-            opts=self._options.merge(ignore_image).merge(waits),
+            opts=self._options.merge(ignore_root).merge(waits),
+        )
+
+    def _root_volume(self, image: pulumi.Output[str]) -> compute.InstanceBlockDeviceArgs:
+        """Return a root volume that Nova creates and deletes with its server, as it does a local disk."""
+        return compute.InstanceBlockDeviceArgs(
+            source_type="image",
+            uuid=image,
+            destination_type="volume",
+            volume_size=self._set.root_volume_gb,
+            volume_type=self._set.volume_type,
+            boot_index=0,
+            delete_on_termination=True,
         )
 
     def _metadata(self) -> dict[str, str]:

@@ -221,6 +221,7 @@ def _application_sets(
                 for number in range(1, cloud.servers_of(application.spec, site) + 1)
             ),
             volume_type=cloud.sites[site].volume_type,
+            root_volume_gb=template.flavor.disk_gb if cloud.sites[site].boot_from_volume else 0,
         )
 
 
@@ -247,6 +248,7 @@ def _service_sets(cloud: Cloud, addresses: AddressPlan, services: dict[str, Serv
             servers=tuple(ServerInput(host, planned[name, n]) for n, host in enumerate(hosts, 1)),
             entered=cloud.sites[site].access.floating,
             volume_type=service.volume_type or cloud.sites[site].volume_type,
+            root_volume_gb=service.flavor.disk_gb if cloud.sites[site].boot_from_volume else 0,
         )
 
 

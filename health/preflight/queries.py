@@ -282,7 +282,9 @@ FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {
     "taken": _read_existing_objects,
     "remaining_quota": _read_remaining_quota,
     "segments": _count_free_segments,
-    "free_capacity": lambda context: read_free_capacity(context.apis),
+    "free_capacity": lambda context: read_free_capacity(
+        context.apis, with_disk=not context.needs.declared.boot_from_volume
+    ),
     "hosts": _read_compute_hosts,
     "volume_types": lambda context: read_volume_types(context.apis, context.needs),
     "pools": lambda context: read_cinder_pools(context.apis, context.needs),
@@ -292,9 +294,9 @@ FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {
 }
 
 
-def read_free_capacity(apis: OpenStackReader) -> tuple[FreeCapacity, ...]:
+def read_free_capacity(apis: OpenStackReader, *, with_disk: bool = True) -> tuple[FreeCapacity, ...]:
     """Return the free capacity of each resource provider according to Placement; full and disabled ones are omitted."""
-    query = {"resources": "VCPU:1,MEMORY_MB:1,DISK_GB:1"}
+    query = {"resources": "VCPU:1,MEMORY_MB:1" + ",DISK_GB:1" * with_disk}
     summaries = apis.get("placement", "/allocation_candidates", query, PLACEMENT_VERSION)["provider_summaries"]
     listed = apis.list_all("compute", "/os-hypervisors/detail", "hypervisors", version=HYPERVISOR_UUID_VERSION)
     hypervisors = {raw["id"]: raw for raw in listed}

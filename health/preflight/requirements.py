@@ -54,6 +54,17 @@ class RequiredServers:
     image: str
     volume_gb: int
     volume_type: str | None = None
+    root_volume_gb: int = 0
+
+    @property
+    def volumes(self) -> tuple[int, ...]:
+        """The sizes of each server's volumes."""
+        return tuple(size for size in (self.root_volume_gb, self.volume_gb) if size)
+
+    @property
+    def local_gb(self) -> int:
+        """The disk space that each server needs on its compute host."""
+        return 0 if self.root_volume_gb else self.flavor.disk_gb
 
 
 @dataclass(frozen=True)
@@ -105,7 +116,7 @@ class SiteRequirements:
 
     @property
     def volumes_gb(self) -> int:
-        return sum(servers.count * servers.volume_gb for servers in self.servers)
+        return sum(servers.count * sum(servers.volumes) for servers in self.servers)
 
     @property
     def unstarted_servers(self) -> tuple[RequiredServers, ...]:
@@ -174,7 +185,8 @@ def _list_required_servers(shards: tuple[Shard, ...], sizes: Mapping[str, Flavor
                         flavor,
                         server_set.image,
                         server_set.volume_gb,
-                        server_set.volume_type if server_set.volume_gb else None,
+                        server_set.volume_type if server_set.volume_gb or server_set.root_volume_gb else None,
+                        server_set.root_volume_gb,
                     )
 
 

@@ -56,8 +56,19 @@ def build_network_spec(
         if not image or not flavor:
             raise _build_undeployed_error(plan.site, service_name)
         volume_type = service.volume_type or site.volume_type  # a copy of encrypted data must be encrypted too
+        root_gb = size.disk_gb if site.boot_from_volume else 0
         return IsolatedServerSpec(
-            name, service_name, address, image, flavor, size.vcpus, size.ram_gb, volume_gb, traffic, volume_type
+            name,
+            service_name,
+            address,
+            image,
+            flavor,
+            size.vcpus,
+            size.ram_gb,
+            volume_gb,
+            traffic,
+            volume_type,
+            root_gb,
         )
 
     access = describe_server(ACCESS_SERVER, find_access_service(cloud, plan), plan.access_address, 0)

@@ -19,6 +19,7 @@ from stacks.isolated_network.spec import (
     IsolatedServerSpec,
 )
 
+WITH_VOLUME_TYPE = "2.67"
 POLL_INTERVAL_S = 1.0
 BUILD_TIMEOUT_S = 1800.0
 """The timeout for a test server or volume to become ready.
@@ -156,12 +157,19 @@ class NetworkBuilder:
         }
         if self._spec.availability_zone:
             fields["availability_zone"] = self._spec.availability_zone
+        root = {"uuid": server.image_id, "source_type": "image", "destination_type": "local", "boot_index": 0}
+        disks = [root | {"delete_on_termination": True}]
+        if server.root_volume_gb:
+            del fields["imageRef"]
+            disks[0] |= {"destination_type": "volume", "volume_size": server.root_volume_gb}
+            disks[0] |= {"volume_type": server.volume_type} if server.volume_type else {}
         if volume:
             self._await_status(server.name, "available", CINDER, "volume", volume)
-            root = {"uuid": server.image_id, "source_type": "image", "destination_type": "local", "boot_index": 0}
-            data = {"uuid": volume, "source_type": "volume", "destination_type": "volume", "boot_index": -1}
-            fields["block_device_mapping_v2"] = [root | {"delete_on_termination": True}, data]
-        return str(self._api.send(NOVA, "POST", "/servers", {"server": fields})["server"]["id"])
+            disks.append({"uuid": volume, "source_type": "volume", "destination_type": "volume", "boot_index": -1})
+        if volume or server.root_volume_gb:
+            fields["block_device_mapping_v2"] = disks
+        version = WITH_VOLUME_TYPE if "volume_type" in disks[0] else ""
+        return str(self._api.send(NOVA, "POST", "/servers", {"server": fields}, version=version)["server"]["id"])
 
     def _await_status(self, name: str, wanted: str, service: str, kind: str, resource_id: str) -> None:
         for _ in poll(BUILD_TIMEOUT_S, POLL_INTERVAL_S):

@@ -14,7 +14,8 @@ DEFAULT_EGRESS_RULES = 2
 
 def count_needed_quota(spec: IsolatedNetworkSpec) -> dict[str, int]:
     """Return how much of each quota a test failover needs, keyed by the option name in `openstack quota set`."""
-    servers, volumes = spec.servers, [server.volume_gb for server in spec.servers if server.volume_gb]
+    servers = spec.servers
+    volumes = [size for server in servers for size in (server.root_volume_gb, server.volume_gb) if size]
     rules = sum(len(server.traffic) for server in servers) + len(spec.outer_traffic)
     return {
         "instances": len(servers),

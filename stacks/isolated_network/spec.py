@@ -44,6 +44,8 @@ class IsolatedServerSpec:
     volume_gb: int
     traffic: tuple[AllowedTraffic, ...]
     volume_type: str | None = None
+    root_volume_gb: int = 0
+    """0 if the root disk is on the hypervisor."""
 
 
 @dataclass(frozen=True)

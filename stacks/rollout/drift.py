@@ -223,13 +223,15 @@ def undeclared_resources(
     """Yield the resources that no stack manages, except those that the topology accepts as drift.
 
     A resource contained in an unmanaged resource, such as a rule of an unmanaged security group, is omitted.
+    A server's root volume is managed with that server.
     """
     today = datetime.now().astimezone().date()
     known = managed | {resource.id for resource in workspace.cloud.accepted_drift if resource.until >= today}
     return (
         resource
         for resource in inventory.resources
-        if resource.id not in known and (not resource.parent_id or resource.parent_id in managed)
+        if known.isdisjoint((resource.id, resource.root_of))
+        and (not resource.parent_id or resource.parent_id in managed)
     )
 
 

@@ -42,6 +42,7 @@ class ServerSize(NamedTuple):
     """A server's root disk and volume sizes in GB (0 if absent or unknown), and its fixed address.
 
     `pool_address` is the address that Neutron chose, if none is fixed. `subnets` are the planned CIDRs of its stack.
+    `root_volume_gb` is 0 if the root disk is on the hypervisor.
     """
 
     disk_gb: int = 0
@@ -49,6 +50,7 @@ class ServerSize(NamedTuple):
     address: str = ""
     pool_address: str = ""
     subnets: tuple[str, ...] = ()
+    root_volume_gb: int = 0
 
 
 def _moves_within_subnet(old: ServerSize, new: ServerSize) -> bool:
@@ -112,6 +114,17 @@ EFFECT_RULES = (
             "改用固定地址：重启或续订 DHCP 租约之前无法访问",
         ),
         lambda old, new: new.address not in {"", old.pool_address} and not old.address,
+    ),
+    EffectRule(
+        "resize-without-root",
+        INSTANCE,
+        "flavorId",
+        ServerEffect.RESIZES,
+        Text(
+            "restarted to be resized; their root volumes do not grow until you extend them in Cinder",
+            "重启以调整规格；其系统盘为云硬盘，须在 Cinder 中另行扩容",
+        ),
+        lambda old, new: bool(old.root_volume_gb) and new.disk_gb > old.disk_gb,
     ),
     EffectRule("resize", INSTANCE, "flavorId", ServerEffect.RESIZES, _ACTION_DESCRIPTIONS["resize"]),
     EffectRule("power", INSTANCE, "powerState", ServerEffect.RESTARTS, Text("stopped or started", "停止或启动")),
@@ -223,7 +236,9 @@ def server_sizes(resources: Iterable[Mapping[str, Any]], flavors: Mapping[str, i
     for resource in resources:
         name, inputs = name_of(resource["urn"]), resource.get("inputs") or {}
         if resource["type"] == INSTANCE:
-            found[name] = found.get(name, ServerSize())._replace(disk_gb=flavors.get(str(inputs.get("flavorId")), 0))
+            root_gb = sum(int(device.get("volumeSize") or 0) for device in inputs.get("blockDevices") or ())
+            disk_gb = flavors.get(str(inputs.get("flavorId")), 0)
+            found[name] = found.get(name, ServerSize())._replace(disk_gb=disk_gb, root_volume_gb=root_gb)
         elif resource["type"] == VOLUME:
             found[name] = found.get(name, ServerSize())._replace(volume_gb=int(inputs.get("size") or 0))
         elif resource["type"] == PORT and inputs.get("fixedIps"):

@@ -18,6 +18,7 @@ from stacks.sites import Connection, query_sites
 
 MIB_PER_GIB = 1024
 INVENTORY_TIMEOUT_S = 120.0
+_ROOT_DEVICES = frozenset({"/dev/vda", "/dev/sda"})
 _NETWORK_QUOTA = {
     "networks": "networks",
     "ports": "ports",
@@ -34,6 +35,7 @@ class SiteResource:
     `parent_id` is the id of the resource that contains it. `remove` deletes it, and is None if it may hold data or be
     in use. `made` says when and by whom it was created, as far as OpenStack records that.
     A server's `placement` is its application or service, and Nova's hash of its hypervisor.
+    A volume's `root_of` is the id of the server that boots from it.
     """
 
     kind: str
@@ -45,6 +47,7 @@ class SiteResource:
     remove: Callable[[], object] | None = field(default=None, compare=False)
     role: str = ""
     placement: tuple[str, str] | None = None
+    root_of: str = ""
 
 
 @dataclass(frozen=True)
@@ -139,9 +142,17 @@ def _make_reader(kind: str, read: Callable[[Connection], Iterable[Any]]) -> Read
                 by = user(item.user_id) if getattr(item, "user_id", None) else ""
                 creation = f"{item.created_at or ''} {by}".strip()
                 project, placement = projects.get(item.project_id, ""), _read_placement(item)
-                yield SiteResource(kind, item.id, item.name or "", project, made=creation, placement=placement)
+                root_of = find_booted_server(item) if kind == "volume" else ""
+                yield SiteResource(
+                    kind, item.id, item.name or "", project, made=creation, placement=placement, root_of=root_of
+                )
 
     return list_resources
+
+
+def find_booted_server(volume: Any) -> str:
+    """Return the id of the server whose root disk a volume is, or ""."""
+    return next((one["server_id"] for one in volume.attachments or () if one.get("device") in _ROOT_DEVICES), "")
 
 
 def _read_placement(item: Any) -> tuple[str, str] | None:

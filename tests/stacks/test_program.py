@@ -194,7 +194,7 @@ def test_image_change_does_not_rebuild_servers() -> None:
     """Nova would rebuild a server for another image and lose its local disk."""
     servers = recorded("smallcity.east.data").of("compute/instance:Instance")
 
-    assert {server.ignores for server in servers} == {("imageId",)}
+    assert {server.ignores for server in servers} == {("imageId", "blockDevices")}
 
 
 def test_servers_of_an_application_have_anti_affinity() -> None:

@@ -76,3 +76,35 @@ def test_server_waits_for_its_router_and_the_previous_replica(tmp_path: Path, mo
     first, second = (one for one in engine.resources("smallcity.east.data") if ":Instance::data-portal" in one["urn"])
     assert first["urn"] in second["dependencies"]
     assert any(":RouterInterface::" in urn for urn in first["dependencies"])
+
+
+@pytest.mark.parametrize("is_set_first", [True, False])
+def test_boot_from_volume_applies_only_to_new_servers(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, is_set_first: bool
+) -> None:
+    data = small.topology()
+    data["sites"]["east"] |= {"boot_from_volume": is_set_first, "volume_type": "ssd"}
+    data["templates"]["web"]["count"] = 1
+    site, engine = build_east(tmp_path, monkeypatch, data)
+
+    data["sites"]["east"]["boot_from_volume"], data["templates"]["web"]["count"] = not is_set_first, 2
+    shard = next(one for one in small.shards(data) if one.stack == "smallcity.east.data")
+    outcome = engine.build(shard, EngineOptions())
+
+    assert outcome.failures == []
+    assert {change.op for change in outcome.changes if change.type.endswith(":Instance")} <= {Op.SAME, Op.CREATE}
+    servers = {inputs["name"]: inputs for type_, inputs in site.objects.values() if type_.endswith(":Instance")}
+    local, on_volume = (servers[f"data-portal-{number}"] for number in ((2, 1) if is_set_first else (1, 2)))
+    assert "blockDevices" not in local
+    assert "imageId" not in on_volume
+    assert on_volume["blockDevices"] == [
+        {
+            "sourceType": "image",
+            "uuid": local["imageId"],
+            "destinationType": "volume",
+            "volumeSize": data["templates"]["web"]["flavor"]["disk_gb"],
+            "volumeType": "ssd",
+            "bootIndex": 0,
+            "deleteOnTermination": True,
+        }
+    ]

@@ -6,10 +6,12 @@ from typing import Any
 
 import pytest
 
+from tests.stacks import small
 from tests.topology.changes import load_cases, write_quanzhou
 from tests.topology.town import list_shipped_topologies
 from topology.derived import calendars
 from topology.formats.render import build_document, list_notes
+from topology.review.context import ReviewContext, sum_resources
 from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 
@@ -141,3 +143,17 @@ def test_accepted_warning_appears_in_json(tmp_path: Path) -> None:
     (accepted,) = build_document(checked)["accepted"]
 
     assert (accepted["id"], accepted["until"]) == ("T527", "2029-12-31")
+
+
+def test_root_volumes_count_towards_the_storage_quota() -> None:
+    data = small.topology()
+    local = ReviewContext(small.cloud(data)).server_sets
+    data["sites"]["east"]["boot_from_volume"] = True
+
+    added = sum_resources(ReviewContext(small.cloud(data)).server_sets) - sum_resources(local)
+
+    east = [one for one in local if one.site == "east"]
+    assert added == {
+        "volumes": sum(one.servers for one in east),
+        "disk_gb": sum(one.servers * one.flavor.disk_gb for one in east),
+    }

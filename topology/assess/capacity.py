@@ -37,7 +37,7 @@ class CloudCapacity:
     def __init__(self, cloud: Cloud) -> None:
         self.used = {site: ResourceAmounts() for site in cloud.sites}
         for one in ReviewContext(cloud).server_sets:
-            each = {"vcpus": one.flavor.vcpus, "ram_gb": one.flavor.ram_gb, "disk_gb": one.volume_gb}
+            each = {"vcpus": one.flavor.vcpus, "ram_gb": one.flavor.ram_gb, "disk_gb": one.storage_gb}
             self.used[one.site].update({name: one.servers * amount for name, amount in each.items()})
         self._is_complete = not any(one.existing for one in cloud.departments.values())
         sites = {name: site.capacity for name, site in cloud.sites.items()}

@@ -42,6 +42,10 @@ SITE_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The Cinder type of the site's volumes; Cinder's default if omitted.",
             "本中心云硬盘的 Cinder 类型；省略时用 Cinder 的默认值。",
         ),
+        "boot_from_volume": Text(
+            "Whether new servers have their root disk on a Cinder volume, which counts towards the quota.",
+            "新建服务器的系统盘是否使用 Cinder 云硬盘；该云硬盘计入配额。",
+        ),
         "flavor_properties": Text(
             "The extra specs of every flavor at the site, such as `hw:mem_page_size: large`.",
             "本中心各规格的附加属性，如 `hw:mem_page_size: large`。",

@@ -113,6 +113,7 @@ class Site(Strict):
     availability_zone: OpenStackName | None = None
     volume_zone: OpenStackName | None = None
     volume_type: OpenStackName | None = None
+    boot_from_volume: Annotated[bool, Field(strict=True)] = False
     flavor_properties: Mapping[OpenStackName, OpenStackName] = {}
     dns_servers: Annotated[tuple[Address, ...], Field(max_length=3)] = ()
     domain: OpenStackName | None = None

@@ -29,7 +29,7 @@ def _count_declared(context: ReviewContext) -> defaultdict[str, Counter[str]]:
             totals[owner].update(
                 vcpu_hour=one.servers * one.flavor.vcpus,
                 ram_gb_hour=one.servers * one.flavor.ram_gb,
-                volume_gb_month=one.servers * one.volume_gb,
+                volume_gb_month=one.servers * one.storage_gb,
                 address_month=one.servers * has_address,
             )
     for application in list_applications(cloud):

@@ -56,6 +56,12 @@ class ServerSet(NamedTuple):
     tier: str | None
     service: str = ""
     has_fixed_addresses: bool = False
+    boots_from_volume: bool = False
+
+    @property
+    def storage_gb(self) -> int:
+        """The block storage of each server."""
+        return self.volume_gb + self.boots_from_volume * self.flavor.disk_gb
 
 
 @dataclass(frozen=True)
@@ -164,8 +170,8 @@ def sum_resources(sets: Iterable[ServerSet]) -> Counter[str]:
         total["servers"] += one.servers
         total["vcpus"] += one.servers * one.flavor.vcpus
         total["ram_gb"] += one.servers * one.flavor.ram_gb
-        total["disk_gb"] += one.servers * one.volume_gb
-        total["volumes"] += one.servers * bool(one.volume_gb)
+        total["disk_gb"] += one.servers * one.storage_gb
+        total["volumes"] += one.servers * (bool(one.volume_gb) + one.boots_from_volume)
         total["floating_addresses"] += one.servers * one.floating
     return total
 
@@ -204,6 +210,7 @@ def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
                     application.tier,
                     f"{name}-{title}" if application.program else "",
                     has_fixed_addresses=bool(application.program or application.port or f"{name}-{title}" in sources),
+                    boots_from_volume=cloud.sites[site].boot_from_volume,
                 )
     context = ReviewContext(cloud)
     for name, service in cloud.declared_services.items():
@@ -220,4 +227,5 @@ def _list_server_sets(cloud: Cloud) -> Iterator[ServerSet]:
                 service.tier,
                 name,
                 has_fixed_addresses=True,
+                boots_from_volume=cloud.sites[site].boot_from_volume,
             )

@@ -34,9 +34,9 @@ def _check_department_quota(typed: DepartmentInputs, server_sets: list[RequiredS
             sum(server_set.count * server_set.flavor.ram_gb for server_set in server_sets),
             quota.ram_mb // 1024,
         ),
-        ("disk_gb", sum(server_set.count * server_set.volume_gb for server_set in server_sets), quota.disk_gb),
+        ("disk_gb", sum(server_set.count * sum(server_set.volumes) for server_set in server_sets), quota.disk_gb),
         ("servers", sum(server_set.count for server_set in server_sets), quota.servers),
-        ("volumes", sum(server_set.count for server_set in server_sets if server_set.volume_gb), quota.volumes),
+        ("volumes", sum(server_set.count * len(server_set.volumes) for server_set in server_sets), quota.volumes),
         ("networks", len(typed.nets), quota.networks),
         ("floating_addresses", floating, quota.floating_addresses),
     )
@@ -98,7 +98,7 @@ def _check_compute_capacity(
     required = {
         "vcpus": sum(server_set.count * server_set.flavor.vcpus for server_set in needs.unstarted_servers),
         "ram_gb": sum(server_set.count * server_set.flavor.ram_gb for server_set in needs.unstarted_servers),
-        "disk_gb": sum(server_set.count * server_set.flavor.disk_gb for server_set in needs.unstarted_servers),
+        "disk_gb": sum(server_set.count * server_set.local_gb for server_set in needs.unstarted_servers),
     }
     free = {
         "vcpus": sum(capacity.vcpus for capacity in capacities),
@@ -150,7 +150,7 @@ def _check_host_sizes(
         fitting = sum(
             free.vcpus >= flavor.vcpus
             and free.ram_mb >= flavor.ram_gb * 1024
-            and (free.disk_gb is None or free.disk_gb >= flavor.disk_gb)
+            and (free.disk_gb is None or free.disk_gb >= servers.local_gb)
             for free in capacities
         )
         if fitting < servers.count <= hosts:  # check P07 reports too few hosts
@@ -243,7 +243,7 @@ def _check_anti_affinity(largest: RequiredServers, hosts: int) -> PreflightFindi
 def _check_block_storage(needs: SiteRequirements, facts: SiteFacts) -> Iterator[PreflightFinding]:
     pools, required = (
         require_fact(facts.pools),
-        sum(server_set.count * server_set.volume_gb for server_set in needs.unstarted_servers),
+        sum(server_set.count * sum(server_set.volumes) for server_set in needs.unstarted_servers),
     )
     if not pools and (zone := needs.declared.volume_zone):
         yield failed(
@@ -260,7 +260,7 @@ def _check_block_storage(needs: SiteRequirements, facts: SiteFacts) -> Iterator[
     free_gb = [pool.free_gb for pool in pools if pool.free_gb is not None]
     if len(free_gb) < len(pools):
         return  # Cinder accepts any volume for a pool that reports no size
-    largest = max((server_set.volume_gb for server_set in needs.unstarted_servers), default=0)
+    largest = max((size for server_set in needs.unstarted_servers for size in server_set.volumes), default=0)
     physical = sum((pool.free_gb if pool.physical_gb is None else pool.physical_gb) or 0 for pool in pools)
     request = Text("add block storage", "请扩充块存储")
     if sum(free_gb) < required:

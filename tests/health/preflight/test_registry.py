@@ -139,3 +139,17 @@ def test_image_whose_config_drive_may_be_unreadable_gets_a_note(bus: str, *, is_
     result = town.result("P08", town.needs(STORED), files={}, images=(replace(IMAGE, cdrom_bus=bus),))
     assert result.verdict is Verdict.PASS
     assert any("hw_cdrom_bus=scsi" in one.site_request.en for one in result.findings) is is_noted
+
+
+def test_root_volumes_need_cinder_instead_of_local_disks() -> None:
+    local, on_volumes = town.needs(), town.needs({"sites/east/boot_from_volume": True})
+    diskless = (FreeCapacity(99, 999999, 1),) * 3
+    roots_gb = sum(one.count * one.flavor.disk_gb for one in local.servers)
+
+    assert town.result("P06", local, free_capacity=diskless).verdict is Verdict.FAIL
+    assert not any(
+        "hosts" in one.observed.en for one in town.result("P06", on_volumes, free_capacity=diskless).problems
+    )
+    for missing_gb, verdict in ((0, Verdict.PASS), (1, Verdict.FAIL)):
+        pools = (CinderPool("ceph", float(local.volumes_gb + roots_gb - missing_gb)),)
+        assert town.result("P07", on_volumes, pools=pools).verdict is verdict

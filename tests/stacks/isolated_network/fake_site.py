@@ -43,13 +43,16 @@ class FakeSite:
     def has_volumes(self) -> bool:
         return True
 
-    def send(self, service: str, method: str, path: str, body: Any = None, query: Any = None) -> Any:
+    def send(
+        self, service: str, method: str, path: str, body: Any = None, query: Any = None, *, version: str = ""
+    ) -> Any:
         self.before(method, path)
         name, _, key = path.strip("/").replace("-", "_", 2 * path.startswith("/security-group-")).partition("/")
         name = name.replace("-", "_")
         if name in {"limits", "quotas"}:
             return {"limits": {"absolute": self.limits}, "quota": self.quota}
         if method == "POST":
+            assert version >= "2.67" or "volume_type" not in str(body.get("server")), "Nova refuses the volume type"
             made = [self.add(name, **fields) for fields in body.get(name) or [body[name[:-1]]]]
             return {name[:-1]: made[0]}
         if method == "PUT":

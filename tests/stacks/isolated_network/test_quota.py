@@ -1,5 +1,7 @@
 """Tests of the quota check before a test failover."""
 
+from dataclasses import replace
+
 import pytest
 
 from govcloud.errors import GateRefused
@@ -56,3 +58,17 @@ def test_needed_quota_covers_what_the_build_creates() -> None:
     build_test(site, spec)
     needed = count_needed_quota(spec)
     assert all(0 < peak <= needed[name] for name, peak in peaks.items()), peaks
+
+
+def test_root_volumes_are_counted_and_go_with_their_servers() -> None:
+    site, spec = FakeSite(), build_spec()
+    copy = replace(spec.copies[0], root_volume_gb=10, volume_type="luks")
+    spec = replace(spec, access=replace(spec.access, root_volume_gb=8), copies=(copy,))
+
+    build_test(site, spec)
+
+    assert [count_needed_quota(spec)[name] for name in ("volumes", "gigabytes")] == [3, 23]
+    assert not any("imageRef" in server for server in site.rows["servers"].values())
+    roots = [server["block_device_mapping_v2"][0] for server in site.rows["servers"].values()]
+    keys = ("destination_type", "volume_size", "volume_type", "delete_on_termination")
+    assert [[*map(root.get, keys)] for root in roots] == [["volume", 8, None, True], ["volume", 10, "luks", True]]

@@ -176,3 +176,12 @@ def test_only_replicas_on_one_hypervisor_are_drift(tmp_path: Path, fake_cloud: F
     code, rows = find(tmp_path, fake_cloud, ManualChanges(resources={"west": resources}))
 
     assert (code, [(row.kind, row.what) for row in rows]) == (1, [(DriftKind.CHANGED, "server db-1, db-3")])
+
+
+def test_root_volume_is_drift_only_without_a_managed_server(tmp_path: Path, fake_cloud: FakeCloud) -> None:
+    servers = {"ours": "1", "foreign": "other", "left": ""}
+    resources = tuple(SiteResource("volume", name, name, "roads", root_of=id_) for name, id_ in servers.items())
+
+    _, rows = find(tmp_path, fake_cloud, ManualChanges(resources={"west": resources}))
+
+    assert [row.what for row in rows] == ["volume foreign", "volume left"]

@@ -116,3 +116,13 @@ def test_server_sizes_are_read_from_the_state() -> None:
 
     assert flavors == {"f1": 40}
     assert server_sizes(resources, flavors) == {"a": ServerSize(40, 20), "b": ServerSize(0, 0)}
+
+
+@pytest.mark.parametrize(("disk_gb", "rule"), [(10, "resize"), (20, "resize-without-root")])
+def test_plan_says_that_a_root_volume_does_not_grow(disk_gb: int, rule: str) -> None:
+    name, inputs = "citizen-db-east-1", {"flavorId": "f", "blockDevices": [{"volumeSize": 10}]}
+    was = server_sizes([{"urn": urn(INSTANCE, name), "type": INSTANCE, "inputs": inputs}], {"f": 10})[name]
+
+    (found,) = affected(stack_changes(change(INSTANCE, name, "flavorId"), was=was, disk_gb=disk_gb))
+
+    assert (found.rule.id, found.rule.effect) == (rule, ServerEffect.RESIZES)

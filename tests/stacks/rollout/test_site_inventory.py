@@ -95,3 +95,20 @@ def test_servers_have_their_service_and_hypervisor(site: FakeSite) -> None:
     ]
 
     assert (found[0] == found[1], len(set(found)), found[-1]) == (True, 4, None)
+
+
+def test_root_volume_names_its_server(site: FakeSite) -> None:
+    devices = {"root": ["/dev/vda"], "data": ["/dev/vdb"], "left": []}
+    rows = [
+        {
+            "id": id_,
+            "os-vol-tenant-attr:tenant_id": PROJECT,
+            "attachments": [{"server_id": "s", "device": device} for device in attached],
+        }
+        for id_, attached in devices.items()
+    ]
+    stock_site.instead(site, "/block-storage/volumes/detail", answer(200, {"volumes": rows}))
+
+    resources = read_site_inventories({"east": "east"}, CLOUD, 4)["east"].resources
+
+    assert {one.id: one.root_of for one in resources if one.kind == "volume"} == {"root": "s", "data": "", "left": ""}

@@ -40,7 +40,8 @@ KEYS_WITHOUT_CASE = {
     "ProbeUpload": "*",
     "Probe": "headers login cleanup timeout encoding",
     # These affect only future resources, or the review of the result judges every value.
-    "Site": "volume_zone volume_type flavor_properties limits movers ceph", "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
+    "Site": "volume_zone volume_type boot_from_volume flavor_properties limits movers ceph",
+    "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
     "Receiver": "language mail", "Mail": "*", "Service": "ttl mysql volume_type", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
     "Opening": "protocol",
     # The last four describe the program. A changed length and an appended file have tests of their own.

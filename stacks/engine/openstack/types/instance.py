@@ -35,6 +35,7 @@ from stacks.engine.openstack.types.server_state import (
     wait_until_deleted,
     wait_until_stable,
 )
+from stacks.engine.openstack.types.storage import finish_volume_deletion
 from stacks.engine.provider import ApiRejected
 
 _BOOTS_FROM_VOLUME = "Attempt to boot from volume - no image supplied"
@@ -86,11 +87,21 @@ def _find(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
 def _delete(api: OpenStackApi, id_: str, inputs: Inputs) -> None:
     if inputs.get("stopBeforeDestroy") and (server := get_server(api, id_)) and server["status"] == "ACTIVE":
         set_power(api, server, "shutoff")
+    volumes = _list_own_volumes(api, id_) if inputs.get("blockDevices") else []
     if inputs.get("forceDelete"):
         force_delete(api, id_)
     elif not api.delete("compute", f"/servers/{id_}"):
         return
     wait_until_deleted(api, id_)
+    # Nova only logs a volume that it fails to delete, and nobody would find it once its project is gone.
+    for volume in volumes:
+        finish_volume_deletion(api, volume)
+
+
+def _list_own_volumes(api: OpenStackApi, id_: str) -> list[str]:
+    """Return the ids of the volumes that are to be deleted with a server."""
+    attached = (get_server(api, id_) or {}).get("os-extended-volumes:volumes_attached") or ()
+    return [volume["id"] for volume in attached if volume.get("delete_on_termination")]
 
 
 def _update(api: OpenStackApi, change: ObjectUpdate) -> ApiObject:

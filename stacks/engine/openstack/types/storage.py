@@ -170,6 +170,19 @@ def _wait_until_deleted(api: OpenStackApi, id_: str) -> None:
     api.poll(probe, f"deletion of volume {id_}")
 
 
+def finish_volume_deletion(api: OpenStackApi, id_: str) -> None:
+    """Wait until a volume that Nova should have deleted with its server is gone, deleting it if Nova did not."""
+
+    def probe() -> str | None:
+        answer = api.get_or_none(SERVICE, f"/volumes/{id_}")
+        status = str(answer["volume"]["status"]) if answer else "deleting"
+        return status if status in {"available", "deleting"} or status.startswith("error") else None
+
+    if api.poll(probe, f"release of volume {id_}") != "deleting":
+        api.delete(SERVICE, f"/volumes/{id_}")
+    _wait_until_deleted(api, id_)
+
+
 def _find_volumes_by_name(api: OpenStackApi, inputs: Inputs) -> list[ApiObject]:
     volumes = api.get(SERVICE, "/volumes/detail", {"name": inputs["name"]})["volumes"]
     return [raw for raw in volumes if raw["name"] == inputs["name"] and raw["status"] != "deleting"]

@@ -297,3 +297,21 @@ def test_image_with_clones_is_hidden_and_deleted_with_the_next_one(site: FakeSit
         ("DELETE", "/old"),
     ]
     assert {one["path"]: one["value"] for one in writes[1][2]} == {"/os_hidden": True, "/tags": hidden["tags"]}
+
+
+@pytest.mark.parametrize(("status", "deletions"), [("deleting", []), ("available", [f"{VOLUMES}/v1"])])
+def test_server_is_deleted_with_its_root_volume_but_not_its_data(
+    site: FakeSite, provider: OpenStackProvider, status: str, deletions: list[str]
+) -> None:
+    """Nova reports success even if Cinder did not delete the root volume."""
+    attached = [{"id": "v1", "delete_on_termination": True}, {"id": "data", "delete_on_termination": False}]
+    server = {**SERVER, "status": "ACTIVE", "os-extended-volumes:volumes_attached": attached}
+    site.on("GET", f"{SERVERS}/s1", answer(200, {"server": server}), answer(404))
+    site.on("DELETE", f"{SERVERS}/s1", answer(204))
+    site.on("GET", f"{VOLUMES}/v1", volume(status=status), volume(status="deleting"), answer(404))
+    site.on("DELETE", f"{VOLUMES}/v1", answer(202))
+
+    provider.delete(INSTANCE, "s1", {"blockDevices": [{"deleteOnTermination": True}]}, {}, 20)
+
+    assert [path for _, path, _ in list_writes(site)] == [f"{SERVERS}/s1", *deletions]
+    assert site.requests().count(f"GET {VOLUMES}/v1") == 3
