@@ -25,9 +25,10 @@ from playbooks.controller.deployed_cloud import DeployedCloud
 from playbooks.controller.selection import ConfigureOptions
 from stacks import names
 from stacks.rollout.locking import lock_cloud
+from stacks.rollout.site_inventory import find_booted_server
 from stacks.rollout.terminal import confirm_action
 from stacks.rollout.workspace import topology_folder
-from stacks.sites import call_catching_errors, connect
+from stacks.sites import Connection, call_catching_errors, connect
 from stacks.store.sharing import PushState
 from topology.derived.applications import find_application
 from topology.derived.protection import ProtectionCause, assess_own_protection
@@ -36,6 +37,8 @@ from topology.kind_names import MANAGED_APPLICATION
 from topology.model import SiteRole
 
 REBUILD_TIMEOUT_S = 1800.0
+VOLUME_REBUILD_VERSION = "2.93"
+"""The first Nova microversion in which a rebuild rewrites a root volume. openstacksdk uses it if the site has it."""
 LOCAL_DATA_CAUSES = frozenset({ProtectionCause.VOLUME, ProtectionCause.UNDECLARED, ProtectionCause.OWN_REPLICATION})
 """The protection causes which indicate that an application may store data on its hosts' local disks."""
 _connection = cache(connect)
@@ -53,10 +56,29 @@ def find_outdated_images(cloud: DeployedCloud, chosen: Collection[str]) -> dict[
     for host in (host for host in inventory.registry.hosts if host.name in candidates):
         images = outputs(names.stack_name(inventory.cloud.name, host.site, names.FOUNDATION))["images"]
         wanted = images[inventory.registry.service(host).image]
-        server = _call_nova(cloud, host, lambda nova, id_: nova.get_server(id_))
-        if server.image.id != wanted or server.status == "ERROR":
+        if _call_site(cloud, host, read_running_image) != wanted:
             outdated[host.name] = wanted
     return outdated
+
+
+def read_running_image(site: Connection, server_id: str) -> str:
+    """Return the id of the image that a server's root disk was made from, or "" if the server is in ERROR."""
+    server = site.compute.get_server(server_id)
+    if server.status == "ERROR":
+        return ""
+    if server.image.id:
+        return str(server.image.id)
+    volumes = (site.block_storage.get_volume(attached["id"]) for attached in server.attached_volumes)
+    root = next((volume for volume in volumes if find_booted_server(volume) == server_id), None)
+    return str((root.volume_image_metadata or {}).get("image_id", "")) if root else ""
+
+
+def can_rebuild(site: Connection, server_id: str) -> bool:
+    """Return whether Nova can write another image to a server's root disk."""
+    from openstack.utils import supports_microversion  # noqa: PLC0415 - load openstacksdk only when it is needed
+
+    is_local = bool(site.compute.get_server(server_id).image.id)
+    return is_local or supports_microversion(site.compute, VOLUME_REBUILD_VERSION)
 
 
 def find_release_mismatches(register: HostRegistry, readings: Readings) -> tuple[str, ...]:
@@ -125,6 +147,19 @@ def reimage_hosts(
                 "to reimage the other hosts, exclude this one with --limit", "如需重建其他主机，请用 --limit 将其排除"
             )
             raise GateRefused(why, code="reimage-unsafe", where=host, fix=fix)
+        if not _call_site(cloud, register.by_name[host], can_rebuild):
+            raise GateRefused(
+                Text(
+                    "the server boots from a volume, which Nova can reimage only from OpenStack Zed on",
+                    "该服务器从云硬盘启动，而 Nova 自 OpenStack Zed 起才能重建此类系统盘",
+                ),
+                code="reimage-unsupported",
+                where=host,
+                fix=Text(
+                    "replace the server (docs/runbooks/maintenance.md), or exclude it with --limit",
+                    "请替换该服务器（见 docs/runbooks/maintenance.md），或用 --limit 将其排除",
+                ),
+            )
     for service in list_leased_databases(register.cloud):
         # Reimaging would erase the proxy routes to the DR site and the fences, which are stored on root disks.
         state = coordinator.observe_service(service)
@@ -153,10 +188,10 @@ def _rebuild_host(
     host = cloud.inventory.registry.by_name[name]
     # Clear the recorded server id, so that the next deployment treats the host as new and configures it.
     cloud.configured.put([replace(cloud.configured.read()[name], server="", standing=HostConfigStatus.IN_PROGRESS)])
-    _call_nova(cloud, host, lambda nova, id_: nova.rebuild_server(id_, images[name]))
+    _call_site(cloud, host, lambda site, id_: site.compute.rebuild_server(id_, images[name]))
     KnownHosts(cloud.home.folder / KNOWN_HOSTS).forget(name)
     until = time.monotonic() + REBUILD_TIMEOUT_S
-    while (server := _call_nova(cloud, host, lambda nova, id_: nova.get_server(id_))).status != "ACTIVE":
+    while (server := _call_site(cloud, host, lambda site, id_: site.compute.get_server(id_))).status != "ACTIVE":
         if server.status == "ERROR" or time.monotonic() > until:
             why = (server.fault or {}).get("message", server.status)
             what = Text(f"Nova failed to rebuild the server: {why}", f"Nova 未能重建该服务器：{why}")
@@ -169,12 +204,10 @@ def _rebuild_host(
     return {"image": images[name]}
 
 
-def _call_nova(cloud: DeployedCloud, host: PlannedHost, request: Callable[[Any, str], Any]) -> Any:
+def _call_site[T](cloud: DeployedCloud, host: PlannedHost, request: Callable[[Connection, str], T]) -> T:
     site = cloud.cloud.sites[host.site]
     server = cloud.inventory.deployed.servers[host.name]
-    result = call_catching_errors(
-        host.site, lambda: request(_connection(site.openstack, site.limits.api).compute, server)
-    )
+    result = call_catching_errors(host.site, lambda: request(_connection(site.openstack, site.limits.api), server))
     if isinstance(result, GovcloudError):
         raise result
     return result
