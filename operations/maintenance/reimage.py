@@ -4,6 +4,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
+from datetime import datetime
 from functools import cache, partial
 from threading import Event
 from typing import Any
@@ -19,9 +20,11 @@ from inventories.settings.kinds import KIND_SETTINGS
 from operations.maintenance.observe import probe_configured_hosts
 from operations.maintenance.restart_order import POLL_INTERVAL_S, RestartCoordinator
 from operations.maintenance.rollout import HostRollout, raise_if_stopped, roll_out_change
+from operations.maintenance.stale_bundle import explain_stale_bundle
 from playbooks.controller.configure import ConfigureTerminal, configure_with_lock
 from playbooks.controller.configured import HostConfigStatus
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.controller.find_bundle import bundle_missing_error, find_bundle
 from playbooks.controller.selection import ConfigureOptions
 from stacks import names
 from stacks.rollout.locking import lock_cloud
@@ -66,8 +69,8 @@ def read_running_image(site: Connection, server_id: str) -> str:
     server = site.compute.get_server(server_id)
     if server.status == "ERROR":
         return ""
-    if server.image.id:
-        return str(server.image.id)
+    if server.image:
+        return str(server.image["id"])
     volumes = (site.block_storage.get_volume(attached["id"]) for attached in server.attached_volumes)
     root = next((volume for volume in volumes if find_booted_server(volume) == server_id), None)
     return str((root.volume_image_metadata or {}).get("image_id", "")) if root else ""
@@ -77,7 +80,7 @@ def can_rebuild(site: Connection, server_id: str) -> bool:
     """Return whether Nova can write another image to a server's root disk."""
     from openstack.utils import supports_microversion  # noqa: PLC0415 - load openstacksdk only when it is needed
 
-    is_local = bool(site.compute.get_server(server_id).image.id)
+    is_local = bool(site.compute.get_server(server_id).image)
     return is_local or supports_microversion(site.compute, VOLUME_REBUILD_VERSION)
 
 
@@ -140,6 +143,7 @@ def reimage_hosts(
     )
     if not images:
         return HostRollout([])
+    _require_current_bundle(cloud, images)
     readings = probe_configured_hosts(cloud, read_host).of(read_host)
     for host in images:
         if why := next(list_reimage_blockers(register, register.by_name[host], readings[host]), None):
@@ -174,6 +178,29 @@ def reimage_hosts(
         return roll_out_change(
             coordinator, list(images), partial(_rebuild_host, coordinator, images, terminal, stop, share), stop
         )
+
+
+def _require_current_bundle(cloud: DeployedCloud, images: dict[str, str]) -> None:
+    """Raise GateRefused if an erased host might be unable to install its services. `images` has image ids by host."""
+    folder, register = topology_folder(cloud.path), cloud.inventory.registry
+    bundle = find_bundle(cloud.cloud, folder)
+    if bundle is None:
+        raise bundle_missing_error(cloud.path)
+    for image_id, host in {image_id: register.by_name[name] for name, image_id in images.items()}.items():
+        name = register.service(host).image
+        image = cloud.cloud.images[name]
+        file = None if name in cloud.cloud.sites[host.site].images else image.path_in(folder)
+        if why := explain_stale_bundle(bundle, image.release, file, partial(_read_upload_time, cloud, host, image_id)):
+            command = f"govcloud bundle {cloud.path} --refresh"
+            fix = Text(
+                f"run `{command}` with a current Debian mirror, then deploy again; nothing was erased",
+                f"请使用最新的 Debian 软件源执行 `{command}` 后重新部署；未清空任何磁盘",
+            )
+            raise GateRefused(why, code="reimage-bundle-stale", where=f"images.{name}", fix=fix)
+
+
+def _read_upload_time(cloud: DeployedCloud, host: PlannedHost, image_id: str) -> datetime:
+    return datetime.fromisoformat(_call_site(cloud, host, lambda site, _: site.image.get_image(image_id).created_at))
 
 
 def _rebuild_host(

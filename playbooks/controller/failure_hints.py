@@ -148,6 +148,15 @@ FAILURE_HINTS = (
         ),
     ),
     FailureHint(
+        "stale-bundle",
+        r"[Uu]nmet dependencies|held broken packages|Unable to satisfy dependencies",
+        Text(
+            "the host's image may have newer packages than the bundle: run `govcloud bundle PATH --refresh`, "
+            "then deploy again",
+            "主机镜像中的软件包可能比软件包目录中的新：请执行 `govcloud bundle PATH --refresh` 后重新部署",
+        ),
+    ),
+    FailureHint(
         "package",
         r"Unable to locate package|No package matching|Failed to fetch|Unable to fetch|Could not resolve|"
         r"No matching distribution|hash(?:es)? (?:do not|mismatch)|apt.*(?:update|cache)",

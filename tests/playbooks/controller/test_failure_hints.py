@@ -15,6 +15,7 @@ from playbooks.controller.failure_hints import DEFAULT_FIX, FAILURE_HINTS, sanit
         ("Release file is not valid yet (invalid for another 3h)", "clock"),
         ("patroni 3.0.2 is installed", "patroni-3"),
         ("E: Unable to locate package etcd-server", "package"),
+        ("E: Unable to correct problems, you have held broken packages.", "stale-bundle"),
         ("Could not get lock /var/lib/dpkg/lock-frontend", "lock"),
     ],
 )
