@@ -20,14 +20,20 @@ class BootProblem:
     blocks_login: bool = False
 
 
+_RECOVER_KEYS = Text(
+    "delete the server and run `govcloud deploy PATH --refresh`, or supply its keys (docs/how-to/deploy.md)",
+    "请删除该服务器后执行 `govcloud deploy PATH --refresh`，或手工提供其主机密钥（见 docs/how-to/deploy.md）",
+)
 BOOT_PROBLEMS = (
     BootProblem(
         "silent",
         r"\A\s*\Z",
         Text("the server's console log is empty", "控制台没有输出"),
         Text(
-            "check that the image is a bootable disk in the declared disk_format and its kernel has console=ttyS0",
-            "镜像是否为可启动磁盘、disk_format 是否与声明一致、内核参数是否含 console=ttyS0？",
+            "check that the image is a bootable disk in the declared disk_format and its kernel has console=ttyS0; "
+            f"if a live migration has emptied the log, {_RECOVER_KEYS.en}",
+            "镜像是否为可启动磁盘、disk_format 是否与声明一致、内核参数是否含 console=ttyS0？"
+            f"若日志因热迁移而清空，{_RECOVER_KEYS.zh}",
         ),
     ),
     BootProblem(
@@ -59,6 +65,15 @@ BOOT_PROBLEMS = (
             "请该中心团队检查 Neutron 的元数据代理与 Nova 的元数据 API，然后重启该服务器",
         ),
         blocks_login=True,
+    ),
+    BootProblem(
+        "restarted",
+        r"(?s)\A(?!.*BEGIN SSH HOST KEY).*Cloud-init v\. \S+ finished",
+        Text(
+            "cloud-init prints them only on the first boot, and the server has probably been restarted since",
+            "cloud-init 仅在首次启动时输出主机密钥，而该服务器此后很可能已重启",
+        ),
+        _RECOVER_KEYS,
     ),
     BootProblem(
         "no-cloud-init",

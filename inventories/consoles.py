@@ -62,17 +62,23 @@ def collect_host_keys(
     limits: Mapping[str, float],
     stop: Event,
     connect: ConnectToSite | None = None,
+    idle_timeout_s: float | None = None,
 ) -> CollectedHostKeys:
     """Read the host keys of servers from their consoles; `targets_by_site` is keyed by clouds.yaml entry name.
 
     `limits` has each site's boot timeout in seconds; without one, a server is awaited while its console log grows.
+    `idle_timeout_s` replaces `CONSOLE_IDLE_TIMEOUT_S`.
     Sites are polled in parallel, so that an unreachable site does not delay the others.
     """
     if not targets_by_site:
         return CollectedHostKeys((), {}, {})
     with ThreadPoolExecutor(len(targets_by_site), "console") as pool:
         futures = [
-            pool.submit(_SitePoller(entry, servers, limits.get(entry)).collect, stop, connect or _connect_to_nova)
+            pool.submit(
+                _SitePoller(entry, servers, limits.get(entry), idle_timeout_s).collect,
+                stop,
+                connect or _connect_to_nova,
+            )
             for entry, servers in targets_by_site.items()
         ]
         answers = [answer.result() for answer in futures]
@@ -112,10 +118,10 @@ class _ConsoleState:
 class _SitePoller:
     """Polls the consoles of one site until every server has printed its host keys or timed out."""
 
-    def __init__(self, entry: str, servers: Iterable[ConsoleTarget], limit: float | None) -> None:
+    def __init__(self, entry: str, servers: Iterable[ConsoleTarget], limit: float | None, idle_s: float | None) -> None:
         self._entry, self._limit, self._started = entry, limit, time.monotonic()
         self._waiting = [_ConsoleState(server, self._started) for server in servers]
-        self._idle_timeout, self._failed_requests = CONSOLE_IDLE_TIMEOUT_S, 0
+        self._idle_timeout, self._failed_requests = idle_s or CONSOLE_IDLE_TIMEOUT_S, 0
         self._error: GovcloudError | None = None
         self._found: list[HostKeys] = []
         self._failures: dict[str, GovcloudError] = {}

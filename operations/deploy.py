@@ -31,6 +31,7 @@ from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_d
 from playbooks.controller.configure import ConfigureTerminal, configure, configure_with_lock
 from playbooks.controller.configured import configured_services
 from playbooks.controller.deployed_cloud import DeployedCloud
+from playbooks.controller.login import save_new_host_keys
 from playbooks.controller.report import ConfigureReport
 from playbooks.controller.selection import ConfigureOptions, hosts_within_limit
 from stacks.rollout.backends import create_backends
@@ -147,6 +148,7 @@ def deploy(
             build.upgrade_ledger()
             if options.yes or not phases.configures_hosts:  # otherwise it is saved once the hosts are confirmed
                 build.save_topology()
+        phases.save_host_keys(build)
         report = DeployReport(build.report(), phases.configured_during_build, removed=removed)
     if phases.configures_hosts and report.build.exit_code != Interrupted.exit_code:
         with _keep_results_on_error(report):
@@ -205,6 +207,16 @@ class _Phases:
         if build.needs_whole_cloud and self._services != () and has_hosts(self._cloud):
             reclaim_all_etcd_space(self._cloud)
             switch_over_removed_primaries(self._cloud, self._services)
+
+    def save_host_keys(self, build: StackBuild) -> None:
+        """Read new servers' host keys if the run ends with the build, because their configuration may be days away."""
+        # The file of host keys belongs to the whole cloud, so the lock of one site does not cover it.
+        if self._options.until == "build" and self._services != () and not (build.site_lease or build.stop.is_set()):
+            self._cloud.refresh()
+            try:
+                save_new_host_keys(self._cloud.inventory, build.stop, self._cloud.note)
+            except GovcloudError as error:  # the build has succeeded, and the configuration reads the keys again
+                self._cloud.note(Text(error.say("en"), error.say("zh")))
 
     def configure_during_build(self, build: StackBuild) -> None:
         """Configure the hosts under the build's lock. An error is kept for `configure`, so that the build can end."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from threading import Event
 
 from govcloud.errors import GovcloudError, OutsideFailed
-from govcloud.text import Text
+from govcloud.text import Text, abbreviate_names
 from inventories.ansible import SshTarget
 from inventories.boot import BootProblem
 from inventories.consoles import ConnectToSite, ConsoleTarget, collect_host_keys
@@ -21,6 +21,8 @@ BOOT_TIMEOUT_S = 300.0
 """The minimum timeout for a new server to accept SSH, if the topology sets no `limits.boot`."""
 KNOWN_HOST_TIMEOUT_S = 20.0
 """The timeout for a previously configured server to accept SSH."""
+EARLY_IDLE_TIMEOUT_S = 30.0
+"""How long `save_new_host_keys` waits for a silent console. It is short, because the next deployment tries again."""
 
 
 @dataclass(frozen=True)
@@ -88,6 +90,35 @@ def check_logins(
         host: _add_console_diagnosis(error, collected.boot_problems.get(host)) for host, error in login_errors.items()
     }
     return {**jump_errors, **collected.failures, **explained}
+
+
+def save_new_host_keys(
+    loaded: LoadedInventory, stop: Event, note: Callable[[Text], None], consoles: ConnectToSite | None = None
+) -> None:
+    """Store the host keys of new servers without logging in, and note the hosts whose keys did not appear.
+
+    A server prints its keys once, and Nova drops its console log when it is restarted or migrated.
+    """
+    hosts, known = loaded.registry.by_name, KnownHosts(loaded.home.folder / KNOWN_HOSTS)
+    servers = {host: (hosts[host].address, server) for host, server in loaded.deployed.servers.items()}
+    targets: dict[str, list[ConsoleTarget]] = {}
+    for host in known.find_unknown(servers):
+        entry = loaded.cloud.sites[hosts[host].site].openstack
+        targets.setdefault(entry, []).append(ConsoleTarget(host, *servers[host]))
+    if not targets:
+        return
+    note(Text("reading the SSH host keys of the new servers", "正在读取新服务器的 SSH 主机密钥"))
+    collected = collect_host_keys(targets, {}, stop, consoles, EARLY_IDLE_TIMEOUT_S)
+    if collected.keys:
+        known.store(collected.keys)
+    if collected.failures:
+        names = abbreviate_names(sorted(collected.failures))
+        note(
+            Text(
+                f"the host keys of {names.en} are not known yet: run this again before they are restarted or migrated",
+                f"尚未获得 {names.zh} 的主机密钥：请在其重启或迁移之前再次执行本命令",
+            )
+        )
 
 
 def _add_console_diagnosis(error: GovcloudError, stop: BootProblem | None) -> GovcloudError:

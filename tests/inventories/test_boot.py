@@ -29,6 +29,7 @@ CONSOLES = {
         + "url_helper.py[ERROR]: Timed out, no response from urls: ['http://169.254.169.254/openstack']\r\n"
         + "util.py[WARNING]: No active metadata service found\r\n",
     ),
+    "restarted": (INIT + "cloud-init[402]: Cloud-init v. 22.4.2 finished at Mon, 21 Dec 2026 19:46:02 +0000.\r\n",),
     "no-cloud-init": (
         "[\x1b[0;32m  OK  \x1b[0m] Reached target \x1b[0;1;39mbasic.target\x1b[0m - Basic System.\r\r\n",
         "\r\nDebian GNU/Linux 12 debian ttyS0\r\n\r\ndebian login: ",

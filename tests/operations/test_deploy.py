@@ -3,6 +3,7 @@
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
+from threading import Event
 from typing import Any
 from unittest.mock import MagicMock
 
@@ -250,3 +251,15 @@ def test_deployment_that_contradicts_an_rpo_of_zero_is_refused() -> None:
         deploy(cloud, RunOptions(), HostOptions(), None)
 
     assert (refusal.value.code, refusal.value.where) == ("rpo-contradicted", "services.citizen-db.sync")
+
+
+@pytest.mark.parametrize(("until", "lease", "reads"), [("build", None, 1), ("build", "east", 0), ("verify", None, 0)])
+def test_run_that_ends_with_the_build_reads_host_keys(
+    phases: dict[str, Any], monkeypatch: pytest.MonkeyPatch, until: str, lease: str | None, reads: int
+) -> None:
+    phases["stacks"].configure_mock(site_lease=lease, stop=Event())
+    monkeypatch.setattr("operations.deploy.save_new_host_keys", save := MagicMock())
+
+    run_deploy(until)
+
+    assert save.call_count == reads
