@@ -165,6 +165,15 @@ class ImageFile:
 
 
 @dataclass(frozen=True)
+class SiteConventions:
+    """A site's volume types, the extra specs that all its own flavors have, and the resolvers of most subnets."""
+
+    volume_types: tuple[str, ...] = ()
+    flavor_properties: tuple[tuple[str, str], ...] = ()
+    dns_servers: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
 class TrialResult:
     """A successful trial deployment: the seconds it took to create a small server and log in to it."""
 
@@ -230,6 +239,7 @@ class SiteFacts:
     hosts: tuple[ComputeHost, ...] | GovcloudError = NOT_QUERIED
     pools: tuple[CinderPool, ...] | GovcloudError = NOT_QUERIED
     volume_types: Mapping[str, str] | GovcloudError = NOT_QUERIED
+    conventions: SiteConventions | GovcloudError = NOT_QUERIED
     hypervisors: frozenset[str] | GovcloudError = NOT_QUERIED
     """The hypervisor types, as Nova names them."""
     images: tuple[GlanceImage, ...] | GovcloudError = NOT_QUERIED

@@ -9,6 +9,7 @@ from typing import Any
 
 from govcloud.errors import GovcloudError
 from health.preflight.apis import OpenStackReader
+from health.preflight.conventions import read_conventions
 from health.preflight.copy_queries import read_copy_facts
 from health.preflight.facts import (
     NOT_QUERIED,
@@ -288,6 +289,7 @@ FACT_QUERIES: Mapping[str, Callable[[QueryContext], Any]] = {
     "hosts": _read_compute_hosts,
     "volume_types": lambda context: read_volume_types(context.apis, context.needs),
     "pools": lambda context: read_cinder_pools(context.apis, context.needs),
+    "conventions": lambda context: read_conventions(context.apis, with_volumes=bool(context.needs.volumes_gb)),
     "hypervisors": _read_hypervisor_types,
     "images": _read_images,
     "copies": lambda context: read_copy_facts(context.needs) if context.needs.protected else NOT_QUERIED,

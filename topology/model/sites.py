@@ -25,7 +25,7 @@ from topology.model.whole_servers import Ceph, Movers
 
 RoleName = Literal["manager", "member", "reader"]
 PreflightCheckId = Literal[
-    "P01", "P02", "P03", "P04", "P05", "P06", "P07", "P08", "P09", "P10", "P11", "P12", "P13", "P14"
+    "P01", "P02", "P03", "P04", "P05", "P06", "P07", "P08", "P09", "P10", "P11", "P12", "P13", "P14", "P15"
 ]
 
 

@@ -110,6 +110,10 @@ def _check_compute_capacity(
         yield from _check_shared_disks(capacities, required["disk_gb"])
         yield from _check_host_sizes(needs, capacities, len(usable))
         return
+    fix = Text("place fewer servers at this site, or use smaller flavors", "减少该中心的服务器，或使用更小的规格")
+    if all(free[kind] >= required[kind] for kind in ("vcpus", "ram_gb")):
+        setting = f"{needs.key}.boot_from_volume: true"
+        fix = Text(f"{setting} if the site has Cinder; or {fix.en}", f"若该中心有 Cinder，设置 {setting}；或{fix.zh}")
     yield failed(
         Text(f"the compute hosts have {_format_amounts(free)} free", f"计算节点可用：{_format_amounts(free)}"),
         Text(
@@ -117,7 +121,7 @@ def _check_compute_capacity(
             f"待建服务器需要 {_format_amounts(required)}",
         ),
         Text("add compute hosts, or raise the allocation ratio", "请增加计算节点，或调整超分比例"),
-        Text("place fewer servers at this site, or use smaller flavors", "减少该中心的服务器，或使用更小的规格"),
+        fix,
     )
 
 

@@ -62,6 +62,8 @@ ANSWERS: dict[str, Any] = {
         | {"security_group_rule": {"limit": -1, "used": 1, "reserved": 0}}
     },
     "/compute/flavors": {"flavors": [{"name": "m1.small", "description": None}]},
+    "/compute/flavors/detail": {"flavors": []},
+    "/block-storage/types": {"volume_types": []},
     "/compute/os-services": {
         "services": [
             {"host": "h1", "zone": "nova", "state": "up", "status": "enabled"},

@@ -146,7 +146,8 @@ def test_root_volumes_need_cinder_instead_of_local_disks() -> None:
     diskless = (FreeCapacity(99, 999999, 1),) * 3
     roots_gb = sum(one.count * one.flavor.disk_gb for one in local.servers)
 
-    assert town.result("P06", local, free_capacity=diskless).verdict is Verdict.FAIL
+    (problem,) = town.result("P06", local, free_capacity=diskless).problems
+    assert "sites.east.boot_from_volume: true" in problem.fix.en
     assert not any(
         "hosts" in one.observed.en for one in town.result("P06", on_volumes, free_capacity=diskless).problems
     )

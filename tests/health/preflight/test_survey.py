@@ -317,5 +317,28 @@ def test_pool_that_several_hosts_report_counts_once(site: FakeSite, entries: Any
 
 def test_volume_types_are_read_only_if_one_is_named(site: FakeSite, entries: Any) -> None:
     assert read(None, "volume_types").volume_types == {}
-    site.on("GET", "/block-storage/types", answer(200, {"volume_types": [{"id": "t1", "name": "ssd"}]}))
+    stock_site.instead(site, "/block-storage/types", answer(200, {"volume_types": [{"id": "t1", "name": "ssd"}]}))
     assert read({"sites/east/volume_type": "ssd"}, "volume_types").volume_types == {"t1": "ssd"}
+
+
+def test_settings_are_suggested_from_what_the_site_has(site: FakeSite, entries: Any) -> None:
+    """Our own flavors say nothing about the site, and a setting that the topology has is not suggested."""
+    pages = {"hw:mem_page_size": "large"}
+    flavors = [{"extra_specs": pages}, {"extra_specs": pages | {"a": "b"}}, {"description": "govcloud a.b.foundation"}]
+    subnets = [{"dns_nameservers": one} for one in ([], [], [], ["10.0.0.1"], ["10.0.0.2"], ["10.0.0.2"])]
+    for path, body in {
+        "/compute/flavors/detail": {"flavors": flavors},
+        "/network/v2.0/subnets": {"subnets": subnets},
+        "/block-storage/types": {"volume_types": [{"name": "ssd"}, {"name": "luks"}]},
+    }.items():
+        stock_site.instead(site, path, answer(200, body))
+    found = read(None, "conventions").conventions
+
+    types, specs, resolvers = (one.observed.en for one in town.result("P15", town.needs(), conventions=found).findings)
+
+    assert "luks, ssd" in types
+    assert specs.endswith('sites.east.flavor_properties: {"hw:mem_page_size": "large"}')
+    assert resolvers.endswith("sites.east.dns_servers: [10.0.0.2]")
+    chosen = {"volume_type": "ssd", "flavor_properties": pages, "dns_servers": ["10.0.0.9"]}
+    needs = town.needs({f"sites/east/{key}": value for key, value in chosen.items()})
+    assert not town.result("P15", needs, conventions=found).findings
