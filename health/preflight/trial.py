@@ -1,11 +1,11 @@
-"""The trial of `preflight --try`: deploys one small server per site, logs in over SSH, and destroys it again."""
+"""The trial of `preflight --try`: deploys one small server per site, logs in, grows its volume, and destroys it."""
 
 import os
 import shutil
 import time
 from collections.abc import Collection, Mapping
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +13,7 @@ import yaml
 
 from govcloud.errors import GovcloudError, Interrupted, OutsideFailed
 from govcloud.home import get_state_directory
+from govcloud.polling import wait_until
 from govcloud.text import Text
 from health.preflight.facts import ReaderTrial, TrialResult
 from health.preflight.reader_trial import list_reader_sites, remove_reader_accounts, try_reader_writes
@@ -20,6 +21,7 @@ from health.preflight.requirements import trial_name
 from inventories.runtime import remove_directory, write_private
 from playbooks.controller.deployed_cloud import DeployedCloud, open_cloud
 from playbooks.controller.login import HostAccessBackends, check_logins
+from playbooks.host.setup.data_disk import DISKS, SERIAL_LENGTH
 from stacks.names import zone_network
 from stacks.rollout.deploy import plan_build
 from stacks.rollout.destroy import destroy
@@ -38,9 +40,13 @@ from topology.addressing.addresses import plan_addresses
 from topology.addressing.slots import AddressLedger
 from topology.load import load_cloud
 from topology.model import Cloud, Department, FlavorSize
+from topology.review.context import ReviewContext
 
 SERVICE = "server"
 FILE = "trial.yaml"
+VOLUME_GB, GROWN_GB = 1, 2
+DISK_TIMEOUT_S = 60.0
+COMMAND_TIMEOUT_S = 20.0
 
 
 @dataclass(frozen=True)
@@ -51,7 +57,9 @@ class TrialOutcome:
     reader: ReaderTrial | GovcloudError
 
 
-def build_trial_topology(cloud: Cloud, sites: Collection[str], deployed: Collection[str]) -> dict[str, Any]:
+def build_trial_topology(
+    cloud: Cloud, sites: Collection[str], deployed: Collection[str], volume_gb: int = 0
+) -> dict[str, Any]:
     """Return a topology with one server at each of `sites`, using the cloud's own settings; performs no I/O.
 
     At the sites in `deployed`, the cloud's external networks already exist. The test server reuses them, because a
@@ -72,9 +80,10 @@ def build_trial_topology(cloud: Cloud, sites: Collection[str], deployed: Collect
                 "placement": dict.fromkeys(sites, 1),
                 "image": image,
                 "flavor": size,
+                "volume_gb": volume_gb,
             }
         },
-        "departments": {name: {"sites": list(sites), "quota": size}},
+        "departments": {name: {"sites": list(sites), "quota": size | {"disk_gb": flavor.disk_gb + GROWN_GB}}},
     }
 
 
@@ -126,17 +135,36 @@ def run_trial(
 ) -> Mapping[str, TrialOutcome]:
     """Deploy a test server at each site, log in over SSH, test that the reader role cannot write, and clean up.
 
+    At the sites where the cloud has data volumes, the server also gets a volume, which is then grown.
     Leftovers of an earlier trial are destroyed first. After Ctrl-C, cleans up and then raises Interrupted.
     """
+    storing = {one.site for one in ReviewContext(workspace.cloud).server_sets if one.servers and one.volume_gb}
+    results: dict[str, TrialOutcome] = {}
+    for volume_gb in (VOLUME_GB, 0):
+        if group := tuple(site for site in sites if (site in storing) == bool(volume_gb)):
+            topology = build_trial_topology(workspace.cloud, group, deployed, volume_gb)
+            results |= _try_topology(workspace, group, topology, terminal)
+    return results
+
+
+def _try_topology(
+    workspace: Workspace, sites: tuple[str, ...], topology: dict[str, Any], terminal: Terminal
+) -> Mapping[str, TrialOutcome]:
     quiet, cloud = _AutoConfirmTerminal(terminal), workspace.cloud
     source = workspace.home.root / "trials" / cloud.name / FILE
     if source.exists() and (cleanup_error := _destroy_trial(source, cloud.name, quiet)):
         return dict.fromkeys(sites, TrialOutcome(cleanup_error, cleanup_error))
-    _write_trial_files(workspace, source, build_trial_topology(cloud, sites, deployed))
+    _write_trial_files(workspace, source, topology)
     results: Mapping[str, TrialOutcome] = {}
     cleanup_error = None
     try:
         results = _deploy_and_log_in(source, sites, quiet)
+        entered = tuple(site for site, outcome in results.items() if isinstance(outcome.server, TrialResult))
+        if entered and topology["services"][SERVICE]["volume_gb"]:
+            topology["services"][SERVICE]["volume_gb"] = GROWN_GB
+            _write_trial_files(workspace, source, topology)
+            errors = _grow_volumes(source, entered, quiet)
+            results = {site: replace(one, server=errors.get(site, one.server)) for site, one in results.items()}
     except Interrupted:
         raise
     except GovcloudError as error:
@@ -171,14 +199,15 @@ def _build_servers(trial: DeployedCloud, sites: tuple[str, ...], quiet: _AutoCon
             build.confirm()
             with quiet.watch(build.board):
                 build.apply()
-        return build.report()
+        built = build.report()
+    if built.interrupted:
+        raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
+    return built
 
 
 def _deploy_and_log_in(source: Path, sites: tuple[str, ...], quiet: _AutoConfirmTerminal) -> dict[str, TrialOutcome]:
     started, trial = time.monotonic(), open_cloud(source, quiet.note)
     built = _build_servers(trial, sites, quiet)
-    if built.interrupted:
-        raise Interrupted(Text("interrupted", "已中断"), code="trial-interrupted")
     results: dict[str, TrialOutcome] = {}
     for end in built.ended:
         if end.error:
@@ -201,6 +230,46 @@ def _deploy_and_log_in(source: Path, sites: tuple[str, ...], quiet: _AutoConfirm
     finally:
         remove_directory(inventory.folder)
     return results
+
+
+def _grow_volumes(source: Path, sites: tuple[str, ...], quiet: _AutoConfirmTerminal) -> dict[str, GovcloudError]:
+    """Deploy the trial's larger volumes, and return the error of each site whose server does not see the new size."""
+    trial = open_cloud(source, quiet.note)
+    errors = {end.plan.site: end.error for end in _build_servers(trial, sites, quiet).ended if end.error}
+    inventory = trial.inventory
+    try:
+        with trial:
+            for host in (host for host in inventory.registry.hosts if host.site in {*sites} - errors.keys()):
+                try:
+                    _await_grown_disk(trial, host.name, inventory.deployed.volumes[host.name])
+                except GovcloudError as error:
+                    errors[host.site] = error
+    finally:
+        remove_directory(inventory.folder)
+    return errors
+
+
+def _await_grown_disk(trial: DeployedCloud, host: str, volume: str) -> None:
+    """Raise OutsideFailed unless the server sees its volume's new size. Cinder reports it before it tells Nova."""
+    disk = f"*{volume[:SERIAL_LENGTH]}*"
+    command = ("find", str(DISKS), "-name", disk, "-exec", "blockdev", "--getsize64", "{}", ";")
+
+    def has_grown() -> bool:
+        return any(int(size) >= GROWN_GB << 30 for size in trial.hosts.run(host, command, COMMAND_TIMEOUT_S).split())
+
+    if not wait_until(has_grown, DISK_TIMEOUT_S, 1.0):
+        raise OutsideFailed(
+            Text(
+                f"Cinder has grown the trial's volume to {GROWN_GB} GiB, but the server sees no disk of that size",
+                f"Cinder 已将试建的云硬盘扩容到 {GROWN_GB} GiB，但服务器未看到该大小的磁盘",
+            ),
+            code="trial-volume-not-grown",
+            where=host,
+            fix=Text(
+                "ask the site's team to check the `[nova]` section of cinder.conf, with which Cinder notifies Nova",
+                "请该中心团队检查 cinder.conf 的 `[nova]` 配置段，Cinder 通过它通知 Nova",
+            ),
+        )
 
 
 def _destroy_trial(source: Path, cloud: str, quiet: _AutoConfirmTerminal) -> GovcloudError | None:

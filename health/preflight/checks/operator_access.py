@@ -67,8 +67,8 @@ def _check_trial(needs: SiteRequirements, facts: SiteFacts) -> Iterator[Prefligh
     if isinstance(facts.trial, GovcloudError):
         inconclusive = isinstance(facts.trial, SiteUnreachable | OutcomeUnknown) or facts.trial is TRIAL_SKIPPED
         needed = Text(
-            f"a server at {needs.site} that boots, shows its host keys and accepts SSH",
-            f"{needs.site} 的服务器能启动、显示主机密钥并接受 SSH",
+            f"a server at {needs.site} that boots, shows its host keys, accepts SSH and sees its volume grow",
+            f"{needs.site} 的服务器能启动、显示主机密钥、接受 SSH，且其数据卷可扩容",
         )
         yield PreflightFinding(
             Verdict.UNKNOWN if inconclusive else Verdict.FAIL, facts.trial.what, needed, fix=facts.trial.fix
@@ -109,8 +109,9 @@ TRIAL_CHECK = PreflightCheck(
     "P11",
     Text("trial", "试建"),
     Text(
-        "With `--try`: one small server is created, logged in to over SSH, and deleted.",
-        "使用 `--try` 时：新建一台小型服务器，以 SSH 登录后清除。",
+        "With `--try`: one small server is created, logged in to over SSH, and deleted. Where servers have data"
+        " volumes, it gets a volume, which is grown while attached.",
+        "使用 `--try` 时：新建一台小型服务器，以 SSH 登录后清除。有数据卷时，还为其挂载云硬盘并在线扩容。",
     ),
     _check_trial,
     applies=lambda needs: bool(needs.cloud.services or needs.cloud.templates),
