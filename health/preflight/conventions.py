@@ -12,7 +12,8 @@ MAX_DNS_SERVERS = 3
 
 def read_conventions(apis: OpenStackReader, *, with_volumes: bool) -> SiteConventions:
     """Return the public volume types, the extra specs of all foreign flavors, and the most common resolvers."""
-    types = apis.get("block-storage", "/types", {"is_public": "true"})["volume_types"] if with_volumes else ()
+    has_types = with_volumes and apis.endpoint_url("block-storage")  # check P02 reports a missing Cinder
+    types = apis.get("block-storage", "/types", {"is_public": "true"})["volume_types"] if has_types else ()
     specs = [
         set((flavor.get("extra_specs") or {}).items())
         for flavor in apis.list_all("compute", "/flavors/detail", "flavors", version=_WITH_EXTRA_SPECS)

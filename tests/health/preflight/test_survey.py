@@ -199,7 +199,7 @@ def test_network_service_503_makes_its_checks_unknown(site: FakeSite, entries: A
         stock_site.instead(site, path, answer(503, {"message": "no tenant network is available"}))
     facts = read()
     by_check = verdicts(facts)
-    assert {check for check, verdict in by_check.items() if verdict is Verdict.UNKNOWN} == {"P02", "P04", "P05"}
+    assert {check for check, verdict in by_check.items() if verdict is Verdict.UNKNOWN} == {"P02", "P04", "P05", "P15"}
     assert isinstance(facts.networks, SiteUnreachable)
     assert re.fullmatch("network .*503: no tenant network is available", facts.networks.what.en)
 
