@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 from contextlib import suppress
+from http import HTTPStatus
 
 from govcloud.errors import OutsideFailed
 from govcloud.polling import wait_until
@@ -11,7 +12,8 @@ from stacks.engine.openstack.specs import Inputs
 from stacks.engine.provider import ApiRejected, ResponseLost
 
 _MESSAGE_FILTER_VERSION = "3.5"
-_EVENT_DETAILS_VERSION = "2.84"
+_EVENT_DETAILS_VERSION, _EVENTS_VERSION = "2.84", "2.51"
+"""The first microversions that show a server's owner why an event failed, and only that it failed."""
 _REASON_WAIT_S, _REASON_POLL_S = 2.0, 0.4
 """How long and how often to poll for a failure reason. Nova and Cinder record it only after resetting the status."""
 _NO_HOST_MESSAGES = ("No valid host", "Exhausted all hosts", "nti-affinity instance group policy")
@@ -43,7 +45,13 @@ def read_action_failure(api: OpenStackApi, server_id: str, action: str) -> str:
     path = f"/servers/{server_id}/os-instance-actions"
 
     def read_details(request_id: str) -> str:
-        events = api.get("compute", f"{path}/{request_id}", version=_EVENT_DETAILS_VERSION)["instanceAction"]["events"]
+        try:
+            answer = api.get("compute", f"{path}/{request_id}", version=_EVENT_DETAILS_VERSION)
+        except ApiRejected as refused:
+            if refused.status != HTTPStatus.NOT_ACCEPTABLE:
+                raise
+            answer = api.get("compute", f"{path}/{request_id}", version=_EVENTS_VERSION)
+        events = answer["instanceAction"]["events"]
         failed = [event for event in events or () if event.get("result") == "Error"]
         details = [str(event["details"]).strip() for event in failed if event.get("details")]
         return next(iter(details or [f"{event['event']} failed" for event in failed]), "")

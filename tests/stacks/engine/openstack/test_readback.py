@@ -315,3 +315,20 @@ def test_server_is_deleted_with_its_root_volume_but_not_its_data(
 
     assert [path for _, path, _ in list_writes(site)] == [f"{SERVERS}/s1", *deletions]
     assert site.requests().count(f"GET {VOLUMES}/v1") == 3
+
+
+def test_failed_step_of_a_resize_is_named_on_train(site: FakeSite, provider: OpenStackProvider) -> None:
+    """Train refuses the microversion that has the details."""
+    path, events = f"{SERVERS}/s1/os-instance-actions", [{"event": "cold_migrate", "result": "Error"}]
+
+    def answer_as_train(handler: Handler) -> None:
+        is_known = site.seen[-1].headers["openstack-api-version"] <= "compute 2.79"
+        (answer(200, {"instanceAction": {"events": events}}) if is_known else answer(406))(handler)
+
+    site.on("GET", f"{SERVERS}/s1", shown("ACTIVE"))
+    site.on("POST", f"{SERVERS}/s1/action", answer(202))
+    site.on("GET", path, answer(200, {"instanceActions": [{"action": "resize", "request_id": "new"}]}))
+    site.on("GET", f"{path}/new", answer_as_train)
+
+    resized = {**SERVER, "flavorId": "g"}
+    assert "cold_migrate failed" in refuse(lambda: provider.update(INSTANCE, "s1", SERVER, resized, ["flavorId"], 20))
