@@ -12,7 +12,7 @@ from playbooks.controller.bundle.stanzas import Stanza
 from playbooks.controller.bundle.versions import is_newer, newest_by_name, read_bundle_index
 
 _INSTALLED = re.compile(
-    rb"Package: ([a-z0-9+.-]+)\nStatus: install ok installed\n"
+    rb"Package: ([a-z0-9+.-]+)\n(?:[A-Za-z]+: yes\n)*Status: install ok installed\n"
     rb"(?:[A-Za-z-]+: [ -~\x80-\xff]*\n){0,12}?Version: ([!-~]+)\n"
 )
 _EXACT_DEPENDENCY = re.compile(r"(?:^|, )([a-z0-9+.-]+)(?::any)? \(= ([^)]+)\)(?=,|$)")

@@ -30,7 +30,7 @@ def bundle(tmp_path: Path) -> Path:
 @pytest.mark.parametrize(("fixes", "is_stale"), [((7,), False), ((8,), False), ((9,), True), ((9, 8), True)])
 def test_raw_image_is_judged_by_its_packages(bundle: Path, fixes: tuple[int, ...], *, is_stale: bool) -> None:
     """An image also holds the former copy of dpkg's status file."""
-    entry = "Package: python3.11\nStatus: install ok installed\nPriority: optional\nVersion: 3.11.2-6+deb12u{}\n\n"
+    entry = "Package: python3.11\nEssential: yes\nStatus: install ok installed\nVersion: 3.11.2-6+deb12u{}\n\n"
     status = "".join(map(entry.format, fixes)).encode()
     (image := bundle / "image.raw").write_bytes(bytes(510) + BOOT_SIGNATURE + bytes(4096) + status)
 
