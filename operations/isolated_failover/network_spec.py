@@ -57,19 +57,8 @@ def build_network_spec(
             raise _build_undeployed_error(plan.site, service_name)
         volume_type = service.volume_type or site.volume_type  # a copy of encrypted data must be encrypted too
         root_gb = size.disk_gb if site.boot_from_volume else 0
-        return IsolatedServerSpec(
-            name,
-            service_name,
-            address,
-            image,
-            flavor,
-            size.vcpus,
-            size.ram_gb,
-            volume_gb,
-            traffic,
-            volume_type,
-            root_gb,
-        )
+        sizes = size.vcpus, size.ram_gb, volume_gb
+        return IsolatedServerSpec(name, service_name, address, image, flavor, *sizes, traffic, volume_type, root_gb)
 
     access = describe_server(ACCESS_SERVER, find_access_service(cloud, plan), plan.access_address, 0)
     sources = tuple(dict.fromkeys(map(str, cloud.management_at(plan.site))))

@@ -33,6 +33,17 @@ def describe_town(town: Path) -> dict[str, Any]:
     return data
 
 
+def read_host(cloud: Any) -> tuple[Any, Any, Any]:
+    (server,) = cloud.compute.servers(all_projects=True, name=HOST)
+    volumes = (cloud.block_storage.get_volume(one["id"]) for one in server.attached_volumes)
+    root, volume = sorted(volumes, key=lambda one: not one.is_bootable)
+    return server, root, volume
+
+
+def list_volumes(cloud: Any) -> set[str]:
+    return {volume.id for volume in cloud.block_storage.volumes(all_projects=True)}
+
+
 @pytest.mark.timeout(4 * 3600, func_only=True)
 def test_database_boots_from_a_volume_and_outlives_its_data_volume(
     stock: StockSite, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -58,20 +69,10 @@ def test_database_boots_from_a_volume_and_outlives_its_data_volume(
                 return deployed.hosts.run(HOST, ("sh", "-ec", script), DETACH_SECONDS)
 
     with stock.connect() as cloud:
-
-        def read_host() -> tuple[Any, Any, Any]:
-            (server,) = cloud.compute.servers(all_projects=True, name=HOST)
-            volumes = (cloud.block_storage.get_volume(one["id"]) for one in server.attached_volumes)
-            root, volume = sorted(volumes, key=lambda one: not one.is_bootable)
-            return server, root, volume
-
-        def list_volumes() -> set[str]:
-            return {volume.id for volume in cloud.block_storage.volumes(all_projects=True)}
-
-        volumes_before = list_volumes()
+        volumes_before = list_volumes(cloud)
         try:
             deploy()
-            server, root, volume = read_host()
+            server, root, volume = read_host(cloud)
             assert not server.image
             assert (root.is_bootable, volume.size) == (True, VOLUME_GB)
             run("drift")
@@ -79,7 +80,7 @@ def test_database_boots_from_a_volume_and_outlives_its_data_volume(
             # The deployment fails unless the host sees the new size.
             data["services"]["records"]["volume_gb"] = GROWN_GB
             deploy()
-            assert (read_host()[2].id, read_host()[2].size) == (volume.id, GROWN_GB)
+            assert (read_host(cloud)[2].id, read_host(cloud)[2].size) == (volume.id, GROWN_GB)
 
             run_on_host(
                 f"systemctl stop patroni; tar -C {DATA} -cf {ARCHIVE} .; systemctl stop var-lib-postgresql.mount"
@@ -94,10 +95,10 @@ def test_database_boots_from_a_volume_and_outlives_its_data_volume(
             assert not run_on_host(f"mountpoint -q {DATA}; systemctl stop patroni; find {DATA} -name PG_VERSION")
             run_on_host(f"tar -C {DATA} -xf {ARCHIVE}; systemctl start patroni")
             deploy()
-            same_server, same_root, replacement = read_host()
+            same_server, same_root, replacement = read_host(cloud)
             assert (same_server.id, same_root.id, replacement.size) == (server.id, root.id, GROWN_GB)
             assert replacement.id != volume.id
         finally:
             run("destroy", "--yes")
-        assert list_volumes() == volumes_before
+        assert list_volumes(cloud) == volumes_before
     assert stock.census() == before
