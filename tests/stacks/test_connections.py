@@ -82,6 +82,11 @@ def test_proxy_receives_the_full_url_and_credentials(site: FakeSite) -> None:
 def test_ca_settings_match_those_of_requests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The CA is a file, a folder, the environment's bundle, or none without verification."""
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/bundle.pem")
-    assert tls_settings(True) == {"cert_reqs": "CERT_REQUIRED", "ca_certs": "/bundle.pem"}
-    assert tls_settings(str(tmp_path)) == {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir": str(tmp_path)}
-    assert tls_settings(False) == {"cert_reqs": "CERT_NONE"}
+    found = [tls_settings(verify) for verify in (True, str(tmp_path), False)]
+
+    assert [one.pop("ssl_context").check_hostname for one in found] == [True, True, False]
+    assert found == [
+        {"cert_reqs": "CERT_REQUIRED", "ca_certs": "/bundle.pem"},
+        {"cert_reqs": "CERT_REQUIRED", "ca_cert_dir": str(tmp_path)},
+        {"cert_reqs": "CERT_NONE"},
+    ]

@@ -22,6 +22,7 @@ def test_memory_file_is_gone_after_the_block() -> None:
     """The path is readable inside the block and is not on any disk."""
     with memory_file("a secret") as path:
         assert Path(path).read_text(encoding="utf-8") == "a secret"
-        assert "memfd:" in str(Path(path).readlink())
+        held = Path(path).stat()
+        assert (held.st_dev, held.st_nlink) == (Path("/dev/shm").stat().st_dev, 0)
 
-    assert not Path(path).exists() or "memfd:govcloud" not in str(Path(path).readlink())
+    assert not Path(path).exists() or Path(path).stat() != held

@@ -35,7 +35,7 @@ with socket.create_server(("", 80)) as server:
 
 class Sandbox:
     def __init__(self, pid: int) -> None:
-        self._enter = ["nsenter", f"--target={pid}", "--net", "--mount", f"--wd={Path.cwd()}"]
+        self._enter = ["nsenter", f"--target={pid}", "--net", "--mount", "--root", f"--wd={Path.cwd()}"]
         self.in_guest = [*self._enter, "ip", "netns", "exec", "guest"]
         self.hosts = LocalHosts(lambda: [*self._enter, sys.executable])
 
