@@ -32,4 +32,4 @@ class DriverClass(Protocol):
     ) -> DatabaseDriver: ...
 
 
-DRIVER_CLASSES: Mapping[str, DriverClass] = {"mysql": MysqlDriver, "postgresql": PatroniDriver}
+DRIVER_CLASSES: dict[str, DriverClass] = {"mysql": MysqlDriver, "postgresql": PatroniDriver}

@@ -27,4 +27,4 @@ class RecordEngine(Protocol):
         """Return how many different transactions the copies hold, and whether that number is exact."""
 
 
-RECORD_ENGINES: Mapping[str, RecordEngine] = {"mysql": mysql, "postgresql": postgresql}
+RECORD_ENGINES: dict[str, RecordEngine] = {"mysql": mysql, "postgresql": postgresql}

@@ -1,6 +1,5 @@
 """What a drill's test clients need from each kind of database, and the modules that provide it."""
 
-from collections.abc import Mapping
 from typing import Protocol
 
 from dr_drills.workloads import mysql, postgresql
@@ -37,4 +36,4 @@ class ClientEngine(Protocol):
     def build_marker_insert(self, table: str) -> bytes: ...
 
 
-CLIENT_ENGINES: Mapping[str, ClientEngine] = {"mysql": mysql, "postgresql": postgresql}
+CLIENT_ENGINES: dict[str, ClientEngine] = {"mysql": mysql, "postgresql": postgresql}

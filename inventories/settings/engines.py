@@ -30,5 +30,5 @@ class CacheSettings(Protocol):
     ) -> dict[str, str]: ...
 
 
-DATABASE_SETTINGS: Mapping[str, DatabaseSettings] = {"mysql": mysql, "postgresql": postgresql}
-CACHE_SETTINGS: Mapping[str, CacheSettings] = {"redis": redis}
+DATABASE_SETTINGS: dict[str, DatabaseSettings] = {"mysql": mysql, "postgresql": postgresql}
+CACHE_SETTINGS: dict[str, CacheSettings] = {"redis": redis}

@@ -1,6 +1,5 @@
 """The settings module of each service kind."""
 
-from collections.abc import Mapping
 from typing import Any, Protocol
 
 from inventories.hosts import HostRegistry, PlannedHost
@@ -32,7 +31,7 @@ class KindSettings(Protocol):
     def variables(self, registry: HostRegistry, host: PlannedHost) -> dict[str, Any]: ...
 
 
-KIND_SETTINGS: Mapping[str, KindSettings] = {
+KIND_SETTINGS: dict[str, KindSettings] = {
     "app": app,
     "application": application,
     "dns": dns,

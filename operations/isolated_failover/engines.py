@@ -1,6 +1,6 @@
 """What a test failover needs from each kind of database and cache, and the modules that provide it."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from typing import Protocol
 
 from dr_drills.evidence.isolated_failovers import CopiedData
@@ -44,8 +44,8 @@ class IsolatedCache(Protocol):
     def start_cache(self, need: ResolvedNeed, copy: PlannedTestServer, roles: RoleRunner) -> None: ...
 
 
-ISOLATED_DATABASES: Mapping[str, IsolatedDatabase] = {"mysql": mysql, "postgresql": postgresql}
-ISOLATED_CACHES: Mapping[str, IsolatedCache] = {"redis": redis}
+ISOLATED_DATABASES: dict[str, IsolatedDatabase] = {"mysql": mysql, "postgresql": postgresql}
+ISOLATED_CACHES: dict[str, IsolatedCache] = {"redis": redis}
 
 
 def get_database_engine(cloud: Cloud, service: str) -> IsolatedDatabase:

@@ -1,6 +1,6 @@
 """What a restore needs from each kind of service, and the modules that provide it."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
 from typing import Protocol
 
@@ -61,15 +61,15 @@ class CacheFlusher(Protocol):
     def flush_cache(self, service: RestoreService, need: ResolvedNeed) -> None: ...
 
 
-RESTORE_ENGINES: Mapping[str, RestoreEngine] = {"mysql": mysql, "postgresql": postgresql}
-DUMP_LOADERS: Mapping[str, DumpLoader] = {"mysql": mysql, "postgresql": postgresql_dumps}
+RESTORE_ENGINES: dict[str, RestoreEngine] = {"mysql": mysql, "postgresql": postgresql}
+DUMP_LOADERS: dict[str, DumpLoader] = {"mysql": mysql, "postgresql": postgresql_dumps}
 DUMP_SIGNATURES = {
     "mysql": r"^-- (?:MySQL|MariaDB|phpMyAdmin SQL) [dD]ump|^/\*M?!\d{5}|^ Source Server Type +: (?:MySQL|MariaDB)"
     r"|^(?i:(?:CREATE|DROP) TABLE [a-z ]*`|\) *ENGINE *=)",
     "postgresql": r"\APGDMP|^-- PostgreSQL database (?:cluster )?dump|^ Source Server Type +: PostgreSQL",
 }
 """The lines by which each engine's dumps are recognised."""
-CACHE_FLUSHERS: Mapping[str, CacheFlusher] = {"redis": redis}
+CACHE_FLUSHERS: dict[str, CacheFlusher] = {"redis": redis}
 
 # After the loss of all volumes, a database either has a procedure of its own, or names the time for a normal restore.
 CLUSTER_REBUILDERS = {"postgresql": postgresql_rebuild.rebuild_cluster}

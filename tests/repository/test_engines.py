@@ -87,7 +87,10 @@ def run_mypy(cache: Path, *options: str | Path) -> subprocess.CompletedProcess[s
 
 @pytest.mark.slow
 def test_mypy_fails_when_an_engine_lacks_a_function_or_a_call_a_field(tmp_path: Path) -> None:
-    """One function is removed behind each registry, and every registry must report an error. So must a call's user."""
+    """One function is removed behind each registry, and every registry must report an error. So must a call's user.
+
+    mypy misses the error in a registry that is declared as a Mapping instead of a dict.
+    """
     cache, shadows = tmp_path / "cache", []
     if (ROOT / ".mypy_cache").is_dir():
         shutil.copytree(ROOT / ".mypy_cache", cache)

@@ -1,6 +1,6 @@
 """How to observe each kind of database whose members elect the primary among themselves."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Protocol
 
 from dr_drills.failover.observe import mysql
@@ -31,4 +31,4 @@ class GroupObserver(Protocol):
     def build_group_state(self, fleet: Fleet, hosts: Sequence[Host], snapshot: PollSnapshot) -> ClusterState: ...
 
 
-GROUP_OBSERVERS: Mapping[str, GroupObserver] = {"mysql": mysql}
+GROUP_OBSERVERS: dict[str, GroupObserver] = {"mysql": mysql}

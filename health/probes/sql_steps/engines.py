@@ -1,6 +1,6 @@
 """What a department's probe needs from each kind of database, and the modules that provide it."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Protocol
 
 from health.probes.credentials import ProbeCredentials
@@ -25,4 +25,4 @@ class SqlStepEngine(Protocol):
         """Raises NotReached if the login fails, and NoAnswer if the statement failed or its outcome is unknown."""
 
 
-SQL_STEP_ENGINES: Mapping[str, SqlStepEngine] = {"mysql": mysql, "postgresql": postgresql}
+SQL_STEP_ENGINES: dict[str, SqlStepEngine] = {"mysql": mysql, "postgresql": postgresql}
