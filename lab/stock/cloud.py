@@ -113,6 +113,7 @@ def _list_unready_services(clouds_yaml: Path, since: str) -> list[str]:
         with connect_as_admin(clouds_yaml) as cloud:
             heartbeats = [(service.binary, service.updated_at or "") for service in cloud.compute.services()]
             heartbeats += [(agent.binary, agent.last_heartbeat_at or "") for agent in cloud.network.agents()]
+            heartbeats += [(service.binary, service.updated_at or "") for service in cloud.block_storage.services()]
     except SDKException as error:
         return [str(error)]
     return [name for name, when in heartbeats if when.replace(" ", "T") < since]

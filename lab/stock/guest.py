@@ -13,7 +13,7 @@ from lab.stock.layout import StockPaths
 BUILD_TIMEOUT_S = 900.0
 # The usual modules in three stages instead of four: each stage starts Python, which takes 30 s in an emulated guest.
 # Host keys are printed to the console as soon as they are generated.
-CLOUD_INIT = """datasource_list: [OpenStack, None]
+CLOUD_INIT = """datasource_list: [ConfigDrive, OpenStack, None]
 ssh_genkeytypes: [ed25519, ecdsa]
 cloud_init_modules:
   [bootcmd, write-files, growpart, resizefs, set_hostname, update_etc_hosts, users-groups, ssh, keys-to-console]
@@ -31,7 +31,7 @@ FILES = {
     "etc/cloud/cloud.cfg.d/90-image.cfg": CLOUD_INIT,
     # The guest needs no nested virtualization and no input devices.
     "etc/modprobe.d/guest.conf": "".join(
-        f"blacklist {name}\n" for name in ("kvm_amd", "ata_piix", "psmouse", "evdev", "pcspkr", "i2c_piix4")
+        f"blacklist {name}\n" for name in ("kvm_amd", "psmouse", "evdev", "pcspkr", "i2c_piix4")
     ),
     "boot/grub/grub.cfg": f"""search --no-floppy --fs-uuid --set root {UUID}
 linux /vmlinuz root=UUID={UUID} rw console=ttyS0,115200 net.ifnames=0 mitigations=off

@@ -11,7 +11,7 @@ from lab.hosts.recipe import BaseImageRecipe, parse_recipe
 from lab.locks import file_lock
 from lab.openstack.install import install_packages
 from lab.stock import cloud, machine, settings
-from lab.stock.layout import REGION, StockPaths
+from lab.stock.layout import API_ADDRESS, REGION, StockPaths
 
 HERE = Path(__file__).parent
 SCRIPT = "root/configure.sh"
@@ -91,6 +91,7 @@ def _configure(root: Path, draft: Path) -> None:
         part("databases", REGION, settings.KEYSTONE)
         with cloud.connect_as_admin(clouds) as admin:
             cloud.register_services(admin, password)
+        part("storage", settings.CEPH_ID, API_ADDRESS)
         part("services")
         with cloud.connect_as_admin(clouds) as admin:
             cloud.create_provider_network(admin)

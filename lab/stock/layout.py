@@ -12,6 +12,8 @@ from lab.layout import DEFAULT_CACHE, RUN_DIR
 
 API_ADDRESS = "198.51.100.2"
 """The IP address of all OpenStack API endpoints of the stock site."""
+SECOND_API_ADDRESS = "198.51.100.3"
+"""Another address of the same APIs, with which a test can use the site as two."""
 OPERATOR_ADDRESS = "198.51.100.1"
 EXTERNAL_CIDR = "198.51.100.128/25"
 """The provider network, for floating IPs and router gateways."""
@@ -36,6 +38,11 @@ class StockPaths:
     cache: Path
     root: Path = DEFAULT_ROOT
     run: Path = RUN_DIR / "stock"
+
+    @property
+    def ceph_config(self) -> Path:
+        """The Ceph settings of the site's operator, with the key of the read-only user `reader`."""
+        return self.root / "ceph.conf"
 
     @property
     def clouds_yaml(self) -> Path:

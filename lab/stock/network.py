@@ -4,16 +4,25 @@ from ipaddress import ip_network
 
 from lab.commands import run_command
 from lab.namespaces import ensure_namespace, namespace_exists
-from lab.stock.layout import API_ADDRESS, EXTERNAL_CIDR, GATEWAY, OPERATOR_ADDRESS, OPERATOR_NETNS, SITE_NETNS
+from lab.stock.layout import (
+    API_ADDRESS,
+    EXTERNAL_CIDR,
+    GATEWAY,
+    OPERATOR_ADDRESS,
+    OPERATOR_NETNS,
+    SECOND_API_ADDRESS,
+    SITE_NETNS,
+)
 
 
 def create_network() -> None:
     """Create the network namespaces of the stock site and its operator, and the links between them, where missing."""
     ensure_namespace(SITE_NETNS)
     ensure_namespace(OPERATOR_NETNS)
-    _create_veth("api", "api0", f"{OPERATOR_ADDRESS}/30")
+    _create_veth("api", "api0", f"{OPERATOR_ADDRESS}/29")
     _create_veth("ext", "ext0", f"{GATEWAY}/{ip_network(EXTERNAL_CIDR).prefixlen}")
-    run_command("ip", "-n", SITE_NETNS, "address", "replace", f"{API_ADDRESS}/30", "dev", "api0")
+    for address in (API_ADDRESS, SECOND_API_ADDRESS):
+        run_command("ip", "-n", SITE_NETNS, "address", "replace", f"{address}/29", "dev", "api0")
 
 
 def _create_veth(operator_device: str, site_device: str, address: str) -> None:

@@ -19,6 +19,21 @@ fi
 """
 # The site is itself a container, so libvirt has no cgroup for its guests.
 LIBVIRT = 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\nsecurity_driver = "none"\n'
+CEPH_ID = "5f0c8a52-6d1e-4b7a-9c34-0e2d7a41b9f6"
+"""The ID of the Ceph cluster, and of the secret in which libvirt keeps Cinder's key."""
+CEPH_CLIENT = {"fsid": CEPH_ID, "mon_host": API_ADDRESS}
+CEPH = {
+    **CEPH_CLIENT,
+    "public_addr": API_ADDRESS,
+    "cluster_addr": API_ADDRESS,
+    "auth_allow_insecure_global_id_reclaim": "false",
+    "mon_data_avail_crit": 0,
+    "osd_pool_default_size": 1,
+    "osd_pool_default_pg_autoscale_mode": "off",
+    "osd_crush_chooseleaf_type": 0,
+    "osd_memory_target": 896 << 20,
+    "bluestore_block_size": 100 << 30,  # a sparse file
+}
 
 
 def render_config_files(password: str) -> dict[str, str]:
@@ -36,22 +51,24 @@ def render_config_files(password: str) -> dict[str, str]:
         },
         "nova": _nova(password),
         "neutron": _neutron(password),
-        "cinder": {
-            "DEFAULT": {"my_ip": API_ADDRESS, "transport_url": TRANSPORT_URL},
-            "database": _database("cinder", password),
-            "keystone_authtoken": _authtoken_section("cinder", password),
-        },
+        "cinder": _cinder(password),
     }
     texts = {f"etc/{name}/{name}.conf.d/stock.conf": render_ini(sections) for name, sections in projects.items()}
     ebtables = Path(__file__).with_name("ebtables.sh").read_text(encoding="utf-8")
     own = {
+        "etc/ceph/ceph.conf": render_ini({"global": CEPH}),
         "etc/default/openstack": CONFIG_DIR_SNIPPET,
         "etc/libvirt/qemu.conf": LIBVIRT,
-        # Sixteen services start at once, and on a busy machine they exceed systemd's default of 90 s.
+        # About twenty services start at once, and on a busy machine they exceed systemd's default of 90 s.
         "etc/systemd/system.conf.d/stock.conf": "[Manager]\nDefaultTimeoutStartSec=10min\n",
         "usr/local/sbin/ebtables": ebtables,
     }
     return {**texts, **own}
+
+
+def render_reader_config(key: str) -> str:
+    """Return the ceph.conf of a machine outside the site that has only the read-only user's key."""
+    return render_ini({"global": CEPH_CLIENT, "client.reader": {"key": key}})
 
 
 def _database(name: str, password: str) -> dict[str, object]:
@@ -77,6 +94,23 @@ def _authtoken_section(user: str, password: str) -> dict[str, object]:
         **_credentials(user, password),
         "www_authenticate_uri": KEYSTONE,
         "memcached_servers": "localhost:11211",
+    }
+
+
+def _cinder(password: str) -> Sections:
+    return {
+        "DEFAULT": {"my_ip": API_ADDRESS, "transport_url": TRANSPORT_URL, "enabled_backends": "ceph"},
+        "database": _database("cinder", password),
+        # Cinder lets only a service detach a volume, and the services' accounts have the role admin.
+        "keystone_authtoken": {**_authtoken_section("cinder", password), "service_token_roles": "admin"},
+        "nova": _credentials("nova", password),
+        "ceph": {
+            "volume_driver": "cinder.volume.drivers.rbd.RBDDriver",
+            "rbd_ceph_conf": "/etc/ceph/ceph.conf",
+            "rbd_pool": "volumes",
+            "rbd_user": "cinder",
+            "rbd_secret_uuid": CEPH_ID,
+        },
     }
 
 

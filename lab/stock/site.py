@@ -6,7 +6,7 @@ from collections.abc import Callable
 from lab.commands import run_command
 from lab.locks import file_lock
 from lab.passwords import write_private
-from lab.stock import layers, machine, network
+from lab.stock import layers, machine, network, settings
 from lab.stock.cloud import await_ready
 from lab.stock.layout import StockPaths
 
@@ -35,6 +35,8 @@ def start_site(paths: StockPaths, listen: ProgressCallback) -> None:
             write_private(paths.clouds_yaml, (above / "clouds.yaml").read_text())
             machine.boot([above / "upper", below], paths.root)
             tell("the container has booted")
+            key = machine.run_in_container("ceph", "auth", "get-key", "client.reader")
+            write_private(paths.ceph_config, settings.render_reader_config(key.strip()))
         await_ready(paths.clouds_yaml)
         tell("all services are ready")
 

@@ -21,8 +21,15 @@ packages:
   - neutron-metadata-agent
   - cinder-api
   - cinder-scheduler
+  - cinder-volume
+  - ceph-mon
+  - ceph-mgr
+  - ceph-osd
+  - ceph-common
+  - qemu-block-extra
   - python3-openstackclient
   - qemu-utils
+  - genisoimage  # for config drives
   - iproute2
   - iptables
   - ebtables
