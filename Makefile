@@ -69,7 +69,7 @@ unit:
 # An unmodified OpenStack from Debian's packages. It keeps running until `python -m lab.stock down`.
 stock:
 	@$(MAKE) --no-print-directory -j2 site guest
-	$(BIN)/pytest -q -s -m stock tests/stock </dev/null
+	$(BIN)/pytest -q -s -m "stock and not bench" tests/stock </dev/null
 
 site: install
 	$(BIN)/python -m lab.stock up </dev/null
@@ -84,6 +84,7 @@ bench: install
 	$(BIN)/pytest -q -s -m "not city" tests/bench </dev/null
 	$(BIN)/pytest -q -s -m bench tests/operations tests/playbooks </dev/null
 	$(BIN)/pytest -q -s -m bench tests/lab </dev/null
+	$(BIN)/pytest -q -s -m bench tests/stock </dev/null
 
 rto: install
 	$(BIN)/pytest -q -s tests/bench/test_failover.py </dev/null

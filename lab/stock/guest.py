@@ -63,7 +63,9 @@ chroot root systemctl -q mask {" ".join(MASKED_UNITS)}
 mkdir -p root/etc/systemd/system-generators
 for name in {" ".join(MASKED_GENERATORS)}; do ln -s /dev/null "root/etc/systemd/system-generators/$name"; done
 kernel=$(ls root/lib/modules)
-chroot root mktirfs -m no --include-modules=virtio_pci,virtio_blk,ext4 -o "/boot/initrd.img-$kernel" "$kernel"
+# cloud-init looks for a config drive before udev has loaded any driver.
+modules=ata_piix,sr_mod,virtio_pci,virtio_blk,ext4
+chroot root mktirfs -m no --include-modules=$modules -o "/boot/initrd.img-$kernel" "$kernel"
 ln -sf "boot/initrd.img-$kernel" root/initrd.img
 {WRITE_DISK_SCRIPT}
 qemu-img convert -c -O qcow2 {DISK_NAME} disk.qcow2

@@ -1,4 +1,4 @@
-"""The stock site, started once and left running; tests that use it run in its operator's network namespace."""
+"""The stock site, which is started if it is not running; tests that use it run in its operator's network namespace."""
 
 import os
 import shutil
@@ -70,9 +70,9 @@ class StockSite:
         }
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def stock(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockSite]:
-    """The running site; this process reaches it and nothing else until the last test has ended."""
+    """The running site; this process reaches it and nothing else until the module's last test has ended."""
     if os.geteuid():
         pytest.skip("the stock site needs root")
     place = find_stock_paths()

@@ -6,7 +6,7 @@ The guests run the ledger in `guest/database`, of which govcloud knows nothing.
 import json
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
 from http.client import HTTPConnection, HTTPException
@@ -25,6 +25,7 @@ TOWN = Path(__file__).with_name("town.yaml")
 FOLDER_VARIABLE = "GOVCLOUD_TEST_ESTATE"
 SOURCE, TARGET, DEPARTMENT = "east", "remote", "health"
 CIDR, REGISTRY_ADDRESS, ARCHIVE_ADDRESS = "10.207.0.0/24", "10.207.0.10", "10.207.0.11"
+FLAVOR, GROUP = "legacy.small", "web"
 TIMEOUT_S = 300
 REQUEST_TIMEOUT_S = 20.0
 PROBE = {
@@ -37,6 +38,8 @@ VOLATILE_FIELDS = frozenset({"updated", "updated_at", "revision_number"})
 LAB_MARKS = [*LAB, pytest.mark.filterwarnings("ignore::openstack.warnings.RemovedInSDK60Warning")]
 """The marks of a test that uses the estate. The SDK warns of what its own functions still do."""
 Connection = Any
+AddRoute = Callable[[str, str], None]
+"""Routes a subnet through a next hop, at a site where that does not happen by itself as it does in the lab."""
 
 
 @dataclass(frozen=True)
@@ -115,6 +118,7 @@ class Estate:
     def describe_resources(self) -> dict[str, dict[str, Any]]:
         """Return all that the project has, by kind and ID. Two results are equal unless something has changed."""
         cloud, own = self.connect(), f"project_id={self.project}"
+        identity: Connection = self.city.connect(SOURCE).identity
         networking = ("networks", "subnets", "routers", "ports", "security-groups", "floatingips")
         listings = [
             *((cloud.network, f"/{kind}?{own}", kind.replace("-", "_")) for kind in networking),
@@ -122,7 +126,7 @@ class Estate:
             (cloud.block_storage, "/volumes/detail", "volumes"),
             (cloud.block_storage, "/snapshots/detail", "snapshots"),
             (cloud.image, f"/images?owner={self.project}", "images"),
-            (self.city.connect(SOURCE).identity, f"/projects?name={DEPARTMENT}", "projects"),
+            (identity, f"/projects?name={identity.get_project(self.project).name}", "projects"),
         ]
         found = {}
         for service, path, kind in listings:
@@ -153,30 +157,26 @@ def _connect_to_project(city: DeployedCity, project: str) -> Connection:
     return city.connect(SOURCE).connect_as(project_id=project)
 
 
-def build_estate(city: DeployedCity, *, with_archive: bool = False) -> Estate:
-    """Create the estate at the deployed city's source site, and wait until its guests serve."""
+def build_estate(
+    city: DeployedCity, *, with_archive: bool = False, name: str = DEPARTMENT, route: AddRoute | None = None
+) -> Estate:
+    """Create the estate in a new project `name` at the city's source site, and wait until its guests serve."""
     admin: Connection = city.connect(SOURCE)
-    project = admin.identity.create_project(name=DEPARTMENT, domain_id="default").id
+    project = admin.identity.create_project(name=name, domain_id="default").id
     admin.identity.assign_project_role_to_user(project, admin.current_user_id, admin.identity.find_role("member"))
-    flavor = admin.compute.create_flavor(name="legacy.small", vcpus=1, ram=256, disk=1).id
+    admin.compute.create_flavor(name=FLAVOR, vcpus=1, ram=256, disk=1)
     cloud = _connect_to_project(city, project)
-    network, group = _build_network(admin, cloud)
+    group = cloud.network.create_security_group(name=GROUP)
+    http = {"protocol": "tcp", "port_range_min": 80, "port_range_max": 80, "remote_ip_prefix": "0.0.0.0/0"}
+    cloud.network.create_security_group_rule(security_group_id=group.id, direction="ingress", **http)
+    network = build_network(admin, cloud, CIDR, route)
     # The lab boots the servers of an image only if it has the property govlab_boot.
     properties = {"hw_qemu_guest_agent": "yes", "hw_machine_type": "q35", "govlab_boot": "yes"}
     disk = ensure_guest_disk().read_bytes()
     image = cloud.image.create_image("ledger", data=disk, disk_format="raw", container_format="bare", **properties).id
-
-    def boot(name: str, address: str, volumes: list[str], **source: Any) -> Guest:
-        port = cloud.network.create_port(
-            name=name, network_id=network, fixed_ips=[{"ip_address": address}], security_group_ids=[group]
-        )
-        server = cloud.compute.create_server(name=name, flavor_id=flavor, networks=[{"port": port.id}], **source)
-        cloud.compute.wait_for_server(server, interval=1, wait=TIMEOUT_S)
-        return Guest(server.id, address, port.id, volumes)
-
     volumes = [create_volume(cloud, "registry-root", image_id=image), create_volume(cloud, "registry-data")]
-    registry = boot("registry", REGISTRY_ADDRESS, volumes, block_device_mapping=map_volumes(volumes))
-    archive = boot("archive", ARCHIVE_ADDRESS, [], image_id=image) if with_archive else None
+    registry = boot_guest(cloud, "registry", network, REGISTRY_ADDRESS, volumes)
+    archive = boot_guest(cloud, "archive", network, ARCHIVE_ADDRESS, [], image) if with_archive else None
     for guest in filter(None, (registry, archive)):
         guest.wait_until_ready()
     estate = Estate(city, project, network, image, registry, archive)
@@ -184,23 +184,34 @@ def build_estate(city: DeployedCity, *, with_archive: bool = False) -> Estate:
     return estate
 
 
-def _build_network(admin: Connection, cloud: Connection) -> tuple[str, str]:
-    """Return the IDs of a new routed network and of a security group that admits HTTP."""
+def boot_guest(cloud: Connection, name: str, network: str, address: str, volumes: list[str], image: str = "") -> Guest:
+    """Boot a server from the image, or else from the first of the volumes."""
+    group, flavor = cloud.network.find_security_group(GROUP).id, cloud.compute.find_flavor(FLAVOR).id
+    port = cloud.network.create_port(
+        name=name, network_id=network, fixed_ips=[{"ip_address": address}], security_group_ids=[group]
+    )
+    source = {"image_id": image} if image else {"block_device_mapping": map_volumes(volumes)}
+    server = cloud.compute.create_server(name=name, flavor_id=flavor, networks=[{"port": port.id}], **source)
+    cloud.compute.wait_for_server(server, interval=1, wait=TIMEOUT_S)
+    return Guest(server.id, address, port.id, volumes)
+
+
+def build_network(admin: Connection, cloud: Connection, cidr: str, route: AddRoute | None = None) -> str:
+    """Return the ID of a new network, behind a router without NAT."""
     network = cloud.network.create_network(name="legacy")
-    subnet = cloud.network.create_subnet(name="legacy", network_id=network.id, ip_version=4, cidr=CIDR)
+    subnet = cloud.network.create_subnet(name="legacy", network_id=network.id, ip_version=4, cidr=cidr)
     (external,) = admin.network.networks(is_router_external=True)
     gateway = {"network_id": external.id, "enable_snat": False}
     router = admin.network.create_router(name="legacy", project_id=network.project_id, external_gateway_info=gateway)
     cloud.network.add_interface_to_router(router, subnet=subnet.id)
-    group = cloud.network.create_security_group(name="web")
-    http = {"protocol": "tcp", "port_range_min": 80, "port_range_max": 80, "remote_ip_prefix": "10.0.0.0/8"}
-    cloud.network.create_security_group_rule(security_group_id=group.id, direction="ingress", **http)
-    return network.id, group.id
+    if route:
+        route(cidr, router.external_gateway_info["external_fixed_ips"][0]["ip_address"])
+    return str(network.id)
 
 
-def create_volume(cloud: Connection, name: str, **source: str) -> str:
-    """Create a volume of 1 GiB, and return its ID once it is available."""
-    volume = cloud.block_storage.create_volume(name=name, size=1, **source)
+def create_volume(cloud: Connection, name: str, size_gb: int = 1, **source: str) -> str:
+    """Create a volume, and return its ID once it is available."""
+    volume = cloud.block_storage.create_volume(name=name, size=size_gb, **source)
     cloud.block_storage.wait_for_status(volume, "available", interval=0.5, wait=TIMEOUT_S)
     return str(volume.id)
 

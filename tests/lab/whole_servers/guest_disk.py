@@ -23,6 +23,7 @@ for package in *.deb; do dpkg-deb -x "$package" debian; done
 mkdir -p ram/{bin,data,dev,modules,proc,sys,system,tmp,www/cgi-bin} root/{boot/grub,data} empty
 install "$2/init" ram
 install debian/bin/busybox "$2/database" "$2/configure-address" ram/bin
+install "$2/overwrite" ram/www/cgi-bin
 for name in append ledger ready; do ln -s /bin/database ram/www/cgi-bin/$name; done
 number=10
 for name in virtio_ring virtio virtio_pci_{legacy,modern}_dev virtio_{pci,blk,console} {,net_}failover virtio_net button evdev; do

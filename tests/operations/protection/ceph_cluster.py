@@ -90,21 +90,29 @@ class CephCluster:
         return done.stdout
 
 
-def write_configuration(cluster: CephCluster, fsid: str, port: int) -> None:
-    root = unpack_ceph()
-    libraries = next(root.glob("usr/lib/*-linux-gnu"))
-    cluster.config.write_text(CONFIG.format(fsid=fsid, port=port, folder=cluster.folder, libraries=libraries))
+def find_libraries() -> Path:
+    return next(unpack_ceph().glob("usr/lib/*-linux-gnu"))
+
+
+def write_wrapper(folder: Path, program: Path, config: Path) -> None:
+    """Write a command into `folder` that runs a program with the unpacked libraries, and `config` by default."""
+    root, libraries = unpack_ceph(), find_libraries()
     variables = (
-        f"CEPH_CONF={cluster.config}",
+        f"CEPH_CONF={config}",
         f"LD_LIBRARY_PATH={libraries}:{libraries}/ceph:{root}/lib/{libraries.name}",
         f"PYTHONPATH={root}/usr/lib/python3/dist-packages",
     )
-    cluster.programs.mkdir()
+    folder.mkdir(exist_ok=True)
+    wrapper = folder / program.name
+    wrapper.write_text(f'#!/bin/sh\nexec env {shlex.join([*variables, str(program)])} "$@"\n')
+    wrapper.chmod(0o755)
+
+
+def write_configuration(cluster: CephCluster, fsid: str, port: int) -> None:
+    cluster.config.write_text(CONFIG.format(fsid=fsid, port=port, folder=cluster.folder, libraries=find_libraries()))
     names = ("ceph", "ceph-authtool", "ceph-mon", "ceph-osd", "monmaptool", "rbd")
-    for program in (Path("/usr/bin/python3"), *(root / "usr/bin" / name for name in names)):
-        wrapper = cluster.programs / program.name
-        wrapper.write_text(f'#!/bin/sh\nexec env {shlex.join([*variables, str(program)])} "$@"\n')
-        wrapper.chmod(0o755)
+    for program in (Path("/usr/bin/python3"), *(unpack_ceph() / "usr/bin" / name for name in names)):
+        write_wrapper(cluster.programs, program, cluster.config)
 
 
 @contextmanager
