@@ -21,7 +21,7 @@ from typing import Any, Self
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from govcloud.errors import GateRefused, GovcloudError, InputInvalid, SiteUnreachable
+from govcloud.errors import GateRefused, GovcloudError, InputInvalid, OutsideFailed, SiteUnreachable
 from govcloud.parallel import NoAnswer
 from govcloud.text import Text
 from inventories.ansible import SshTarget
@@ -57,6 +57,10 @@ from topology.model.whole_servers import Movers
 MADE_OF, HOST_KEY = "govcloud_made_of", "govcloud_host_key"
 """Metadata of a mover: a hash of its settings and login key, and its SSH host key, which its console log soon loses."""
 KEY_NONCE = b"mover login."
+_KEY_REFUSED_FIX = Text(
+    "check `movers.user`, and that the movers' image reads a config drive; it cannot reach the metadata service",
+    "请检查 `movers.user`，并确认 movers 所用镜像能读取配置盘（config drive）；它无法访问元数据服务",
+)
 Rule = tuple[str, str, int, int]
 """A TCP rule of a security group: its direction, the peer's CIDR, and the first and last port."""
 
@@ -161,6 +165,8 @@ class MoverFleet:
         route, user = HostRoute(address, jump) if jump else None, self.get_settings(site).user
         targets = {name: (address, SshTarget(self._key_file, known_hosts, user=user, route=route))}
         for failure in check_readiness(targets, {name: settings.limits.boot}, Event()).values():
+            if "Permission denied" in failure.what.en:
+                raise OutsideFailed(failure.what, code="host-login-failed", where=name, fix=_KEY_REFUSED_FIX)
             raise failure
         return HostConnections(targets), host_key
 
