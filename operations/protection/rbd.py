@@ -6,10 +6,12 @@ import os
 import select
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
+from contextlib import closing
 
 from govcloud.errors import OutsideFailed
 from govcloud.text import Text, make_printable
+from operations.protection.diff_zeros import shorten_zeros
 from topology.model.whole_servers import Ceph
 
 NOT_IN_POOL = "rbd-not-in-pool"
@@ -30,16 +32,16 @@ def read_diff(ceph: Ceph, volume: str, base: str, snapshot: str) -> Iterator[byt
     The diff is valid only if the iteration ends without an error. Closing the iterator ends rbd.
     """
     image, older, newer = f"volume-{volume}", f"snapshot-{base}", f"snapshot-{snapshot}"
-    yield from _run_rbd(
-        ceph, image, "export-diff", "--no-progress", f"--from-snap={older}", f"--snap={newer}", "--path=-"
-    )
+    options = ("--no-progress", f"--from-snap={older}", f"--snap={newer}", "--path=-")
+    with closing(_run_rbd(ceph, image, "export-diff", *options)) as diff:
+        yield from shorten_zeros(diff)
     # If a snapshot is deleted during the export, rbd omits the rest of the changes, and still succeeds.
     listed = json.loads(b"".join(_run_rbd(ceph, image, "snap", "ls", "--format=json")))
     if missing := {older, newer} - {one["name"] for one in listed}:
         raise _explain_absence(ceph, image, min(missing))
 
 
-def _run_rbd(ceph: Ceph, image: str, *arguments: str) -> Iterator[bytes]:
+def _run_rbd(ceph: Ceph, image: str, *arguments: str) -> Generator[bytes]:
     timeouts = (f"--{name}-timeout={REQUEST_SECONDS}" for name in ("client-mount", "rados-mon-op", "rados-osd-op"))
     argv = ["rbd", *arguments, f"--conf={ceph.config}", f"--id={ceph.user}", f"--pool={ceph.pool}", f"--image={image}"]
     with tempfile.TemporaryFile() as errors:

@@ -44,7 +44,7 @@ def read_failure(ceph, *ids):
 @pytest.fixture
 def stuck_program(tmp_path, monkeypatch):
     """Replace rbd with a program that prints its process ID and then hangs."""
-    (tmp_path / "rbd").write_text("#!/bin/sh\necho $$\nexec sleep 60\n")
+    (tmp_path / "rbd").write_text("#!/bin/sh\nprintf %20s $$\nexec sleep 60\n")
     (tmp_path / "rbd").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
     return rbd.read_diff(Ceph(config="/ceph.conf"), "volume", "base", "snapshot")
