@@ -187,7 +187,8 @@ def test_upgrade_keeps_all_data(engine: str, tmp_path: Path, monkeypatch) -> Non
     lab = DeployedCity(tmp_path / "city", source)
     (store := tmp_path / "store").mkdir()
     lab.govcloud.environ["GOVCLOUD_STORE"] = store.as_uri()
-    new_environ, version_1_1 = dict(lab.govcloud.environ), install_govcloud(VERSION_1_1, tmp_path / "tool")
+    new_environ = dict(lab.govcloud.environ)
+    version_1_1 = install_govcloud(VERSION_1_1, tmp_path / "tool", "/usr/bin/python3")
     lab.govcloud.environ |= version_1_1
     dr_machine = partial(
         Govcloud,
