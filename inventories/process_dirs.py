@@ -66,13 +66,14 @@ def read_process_start_time(process: int) -> str:
 
 
 @cache
-def _spawn_cleanup_process(folder: Path) -> Popen[bytes]:
+def _spawn_cleanup_process(folder: Path) -> None:
     """Spawn a detached shell that removes `folder` when the current process exits, which it detects through a pipe."""
     read_end, _held = os.pipe()
     argv = ["/bin/sh", "-c", CLEANUP_COMMAND, "sh", str(folder)]
     try:
-        return Popen(
+        shell = Popen(
             argv, stdin=read_end, stdout=DEVNULL, stderr=DEVNULL, env={"PATH": os.defpath}, start_new_session=True
         )
     finally:
         os.close(read_end)
+    shell.returncode = 0  # it outlives this process, so Popen must not warn that it was never awaited
