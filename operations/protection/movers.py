@@ -36,7 +36,7 @@ from inventories.ssh_keys import derive_public_key
 from playbooks.controller.calls import CallFailed
 from playbooks.controller.connections import HostConnections
 from playbooks.controller.deployed_cloud import DeployedCloud
-from playbooks.controller.readiness import check_readiness
+from playbooks.controller.readiness import KEY_REFUSED, check_readiness
 from playbooks.host.disks.calls import BUSY, PORTS, HoldLease, Lease
 from stacks.encryption import open_secrets
 from stacks.isolated_network.api import NEUTRON, NOVA, SiteApi, connect_to_site, list_collection
@@ -165,7 +165,7 @@ class MoverFleet:
         route, user = HostRoute(address, jump) if jump else None, self.get_settings(site).user
         targets = {name: (address, SshTarget(self._key_file, known_hosts, user=user, route=route))}
         for failure in check_readiness(targets, {name: settings.limits.boot}, Event()).values():
-            if "Permission denied" in failure.what.en:
+            if KEY_REFUSED in failure.what.en:
                 raise OutsideFailed(failure.what, code="host-login-failed", where=name, fix=_KEY_REFUSED_FIX)
             raise failure
         return HostConnections(targets), host_key

@@ -22,7 +22,7 @@ MIN_FREE_MIB = 300
 MAX_CLOCK_SKEW_S = 60
 PROBE_COMMAND = "date +%s; df -Pk / /var | awk 'NR > 1 {print $4}'"
 _BOOTING = re.compile(r"timed out|No route|refused|closed|reset|unreachable")
-_REFUSED = "Permission denied"
+KEY_REFUSED = "Permission denied"
 KEY_INSTALL_TIMEOUT_S = 20.0
 """Seconds to retry a host that rejects the SSH key: sshd starts shortly before cloud-init installs the key."""
 
@@ -81,7 +81,7 @@ def _retry_timeout(answer: SshProbeResult, timeout: float) -> float:
     """Return for how many seconds in total to retry the SSH login, given the last attempt's result; 0 for no retry."""
     if answer.code == 0:
         return 0.0
-    if _REFUSED in answer.err:
+    if KEY_REFUSED in answer.err:
         return min(timeout, KEY_INSTALL_TIMEOUT_S)
     return timeout if _BOOTING.search(answer.err) else 0.0
 
