@@ -208,7 +208,9 @@ def test_messengers_get_a_site_loss_and_its_resolution(city: DeployedCity) -> No
     wait("its resolution", lambda: have_all("已恢复"))
 
     rows = read_receivers(city)
-    assert not any("quorum-south" in row["text"] for row in rows if row["kind"] == "feishu")
+    # These hosts belong to the department operations, and Feishu is for the town hall alone.
+    told = {row["kind"] for row in rows if re.search("(files|watch)-south", row.get("text", ""))}
+    assert told == {"dingtalk", "wecom"}
     assert any(row["kind"] == "heartbeat" for row in rows[before:])
 
 
