@@ -71,7 +71,13 @@ class StockSite:
 
 
 @pytest.fixture(scope="module")
-def stock(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockSite]:
+def bundled_topology() -> Path:
+    """The topology whose packages are downloaded. A module with other services overrides this."""
+    return TOWN
+
+
+@pytest.fixture(scope="module")
+def stock(tmp_path_factory: pytest.TempPathFactory, bundled_topology: Path) -> Iterator[StockSite]:
     """The running site; this process reaches it and nothing else until the module's last test has ended."""
     if os.geteuid():
         pytest.skip("the stock site needs root")
@@ -79,6 +85,6 @@ def stock(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockSite]:
     site.start_site(place, print)
     found = StockSite(place, guest.ensure_guest_image(place), tmp_path_factory.mktemp("stock"))
     # The operator's network leads to the site alone.
-    found.govcloud.run("bundle", TOWN, limit=BUNDLE_SECONDS)
+    found.govcloud.run("bundle", bundled_topology, limit=BUNDLE_SECONDS)
     with in_namespace(OPERATOR_NETNS), serve_time(GATEWAY, NTP_PORT):
         yield found

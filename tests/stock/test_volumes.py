@@ -8,7 +8,7 @@ import yaml
 
 from playbooks.controller.deployed_cloud import open_cloud
 from tests.lab.command import CommandResult
-from tests.stock.conftest import STOCK, StockSite
+from tests.stock.conftest import STOCK, TOWN, StockSite
 
 pytestmark = STOCK
 
@@ -31,6 +31,13 @@ def describe_town(town: Path) -> dict[str, Any]:
         "records": host | {"kind": "postgresql", "volume_gb": VOLUME_GB},
     }
     return data
+
+
+@pytest.fixture(scope="module")
+def bundled_topology(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = tmp_path_factory.mktemp("bundled") / TOWN.name
+    path.write_text(yaml.safe_dump(describe_town(TOWN)), encoding="utf-8")
+    return path
 
 
 def read_host(cloud: Any) -> tuple[Any, Any, Any]:
