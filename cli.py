@@ -108,6 +108,7 @@ def plan(
     delete: o.Delete = [],
     parallel: o.Parallel = 4,
     retire_data: m.RetireData = [],
+    retire_site: m.RetireSite = [],
 ) -> int:
     from commands.deploy.tables import deployment_plan_tables
     from commands.drill.run import warn_active_faults
@@ -118,9 +119,8 @@ def plan(
 
     cloud = open_cloud(path, console.note, find_bundle)
     warn_active_faults(cloud)
-    options = RunOptions(
-        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, departments=tuple(department)
-    )
+    scope = tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel
+    options = RunOptions(*scope, departments=tuple(department), retired_sites=frozenset(retire_site))
     planned = plan_deployment(cloud, options, frozenset(retire_data), create_terminal(console))
     return console.print_report(planned, deployment_plan_tables)
 
@@ -157,6 +157,7 @@ def deploy(
     reimage: m.Reimage = False,
     no_patch: m.NoPatch = False,
     retire_data: m.RetireData = [],
+    retire_site: m.RetireSite = [],
 ) -> int:
     from commands.deploy.plays import create_play_terminal
     from commands.deploy.renewal_timer import install_renewal_timer
@@ -171,9 +172,8 @@ def deploy(
     # With --limit, an application's broken template must not prevent the repair of other hosts.
     cloud = open_cloud(path, console.note, find_bundle, with_programs=not limit)
     warn_active_faults(cloud)
-    options = RunOptions(
-        tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel, yes, until, tuple(department)
-    )
+    scope = tuple(site), engine, refresh, frozenset(replace), frozenset(delete), parallel
+    options = RunOptions(*scope, yes, until, tuple(department), frozenset(retire_site))
     hosts = HostOptions(tuple(limit), move_data, reimage, not no_patch, frozenset(retire_data))
     with cloud:
         report = run(cloud, options, hosts, create_play_terminal(console))

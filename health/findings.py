@@ -39,6 +39,10 @@ class ElectingGroupView(Protocol):
     def elected_primary(self) -> str:
         """Return the host that serves clients, or "" if none is known to."""
 
+    @property
+    def group_members(self) -> tuple[str, ...]:
+        """Return the servers in the primary's group, also those that the topology does not declare."""
+
 
 class Replica(NamedTuple):
     """One server of a service that has a primary. `lag_s` is None if it is unknown or does not apply."""

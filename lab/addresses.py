@@ -97,7 +97,9 @@ def choose_slot(
 def number_sites(names: Collection[str], known: dict[str, int]) -> dict[str, int]:
     """Return an index for every site name; a site keeps its `known` index when other sites are added or removed."""
     kept = {name: known[name] for name in names if name in known}
-    free = (index for index in range(SITES_PER_LAB) if index not in kept.values())
+    unused = (index for index in range(SITES_PER_LAB) if index not in kept.values())
+    # A site that has left the topology keeps its interfaces until `lab down`, so its index is taken last.
+    free = iter(sorted(unused, key=lambda index: index in known.values()))
     return {name: kept[name] if name in kept else next(free) for name in names}
 
 

@@ -26,6 +26,7 @@ from operations.maintenance.patches import patch_hosts
 from operations.maintenance.reimage import find_release_mismatches, reimage_hosts
 from operations.maintenance.restart_order import RestartCoordinator
 from operations.maintenance.rollout import HostRollout, restart_servers
+from operations.maintenance.site_replacement import forget_sites, require_independent_databases, require_removed_sites
 from operations.maintenance.switchover import switch_over_removed_primaries
 from playbooks.controller.application_data import OUTCOME_DESCRIPTIONS, forget_destroyed_data, plan_data_changes
 from playbooks.controller.configure import ConfigureTerminal, configure, configure_with_lock
@@ -156,6 +157,7 @@ def deploy(
             phases.reimage(report)
             phases.patch(report)
         phases.verify(report)
+        phases.retire_sites(report)
     if report.exit_code != Interrupted.exit_code:
         warn_of_stale_replicas(cloud.home, terminal.note)
     return report
@@ -200,6 +202,10 @@ class _Phases:
             cloud.note(Text(f"{subject} will be {outcome.en}", f"{subject} 将{outcome.zh}"))
         for default in list_changed_defaults(cloud):
             cloud.note(default.message)
+        if self._options.retired_sites:
+            require_removed_sites(cloud, self._options.retired_sites)
+            if has_hosts(cloud):
+                require_independent_databases(cloud)
         require_deployable(workspace)
 
     def prepare_hosts(self, build: StackBuild) -> None:
@@ -258,6 +264,12 @@ class _Phases:
         has_failed = any(one and one.exit_code for one in (report.halt_error, report.reimage, report.patch))
         if self._options.until != "configure" and self._has_configured_hosts(report) and not has_failed:
             report.verify = run_smoke_tests(self._cloud)
+
+    def retire_sites(self, report: DeployReport) -> None:
+        """Forget the old sites last, so that a deployment that is repeated checks the databases again."""
+        options = self._options
+        if options.retired_sites and not (report.exit_code or options.sites or self._selection.limit):
+            forget_sites(self._cloud, options.retired_sites)
 
     def _has_configured_hosts(self, report: DeployReport) -> bool:
         """Return whether the configuration succeeded, and there are hosts, if only those left to the reimaging."""

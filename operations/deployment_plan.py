@@ -9,6 +9,7 @@ from govcloud.errors import GateRefused, GovcloudError, InputInvalid
 from govcloud.text import Text
 from inventories.vault import SECRETS_FILE
 from operations.maintenance.host_impact import predict_host_impacts
+from operations.maintenance.site_replacement import require_removed_sites
 from playbooks.controller.application_data import DataChange, plan_data_changes
 from playbooks.controller.deployed_cloud import DeployedCloud
 from stacks.reader_role import describe_withheld_role, list_withheld_sites
@@ -61,6 +62,7 @@ def plan_deployment(
     """Return what `deploy` would change, without changing anything at any site."""
     stacks = preview(read_all_inputs(cloud, options), options, terminal)
     try_pull_state(cloud.home, cloud.note)
+    require_removed_sites(cloud, options.retired_sites)
     data = plan_data_changes(cloud.cloud, cloud.home, retire_data)
     hosts = _plan_host_changes(cloud, options)
     undeclared = []

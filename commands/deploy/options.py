@@ -55,6 +55,15 @@ RetireData = Annotated[
         "NAME",
     ),
 ]
+RetireSite = Annotated[
+    list[str],
+    build_option(
+        "--retire-site",
+        "give up this lost or stopped site, which the topology no longer declares; nothing is deleted there",
+        "放弃拓扑中不再声明的已损毁或已停机的中心；不删除该中心的任何资源",
+        "SITE",
+    ),
+]
 _MIGRATED = Text(
     "an application with one database, a database name, or a service of kind app",
     "只有一个数据库的应用、数据库名，或 app 类型的服务",

@@ -63,6 +63,10 @@ class GroupView:
         return self.primaries[0].name if self.primaries else ""
 
     @property
+    def group_members(self) -> tuple[str, ...]:
+        return tuple(name for one in self.primaries for name in one.members)
+
+    @property
     def has_primary(self) -> bool | None:
         """None if a member that did not answer may be the primary."""
         is_unsure = any(isinstance(one, Unknown) and not one.is_refused for one in self.readings.values())

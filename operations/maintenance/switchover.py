@@ -45,7 +45,7 @@ def switch_over_from(cloud: DeployedCloud, primary: str) -> bool:
     other_site = next((member.site for member in others if member.site != host.site), None)
     try:
         if is_patroni and (other_site is None or not host.patroni.is_synchronous):
-            _switch_over_without_plan(cloud, host, host.patroni.name, _read_members(cloud, host))
+            _switch_over_without_plan(cloud, host, host.patroni.name, read_cluster_members(cloud, host))
             return True
         if other_site is None:
             return False
@@ -73,7 +73,7 @@ def switch_over_removed_primaries(cloud: DeployedCloud, services: tuple[str, ...
         if not is_selected or not any(name.startswith(f"{scope}-") for name in removed):
             continue
         try:
-            members = _read_members(cloud, hosts[0])
+            members = read_cluster_members(cloud, hosts[0])
             leader = next((member["name"] for member in members if member["role"] == "leader"), "")
             if leader and leader not in {host.patroni.name for host in hosts}:
                 cloud.note(
@@ -137,7 +137,7 @@ def _switch_over_without_plan(cloud: DeployedCloud, host: Host, leader: str, mem
     send_patroni_request(tools, host, "POST", "/switchover", request, REQUEST_TIMEOUT_S)
 
 
-def _read_members(cloud: DeployedCloud, host: Host) -> Sequence[ClusterMember]:
+def read_cluster_members(cloud: DeployedCloud, host: Host) -> Sequence[ClusterMember]:
     client = ProbeClient(build_probe_credentials(cloud), HEALTH_TIMEOUT_S)
     response = client.get(f"https://{host.address}:{PORT}/cluster")
     return list(response.parse_json().get("members", ()))

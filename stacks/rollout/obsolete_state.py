@@ -40,10 +40,7 @@ def archive_obsolete_state(workspace: Workspace, note: Callable[[Text], None]) -
     if not known or not (obsolete := obsolete_records(known, workspace.generations)):
         return
     _delete_other_archives(state_dir.folder / ARCHIVE_FOLDER, {record.generation for record in obsolete})
-    for record in obsolete:
-        _archive_stack(record.stack, state_dir, state_dir.folder / ARCHIVE_FOLDER / record.generation)
-    sync_folder(state_dir.states)
-    sync_folder(state_dir.records)
+    archive_stacks({one.stack: state_dir.folder / ARCHIVE_FOLDER / one.generation for one in obsolete}, state_dir)
     sites = ", ".join(dict.fromkeys(record.site for record in obsolete))
     note(
         Text(
@@ -55,12 +52,16 @@ def archive_obsolete_state(workspace: Workspace, note: Callable[[Text], None]) -
     )
 
 
-def _archive_stack(stack: str, state_dir: StateDirectory, archive: Path) -> None:
-    for path in (*state_files(state_dir.states, stack), BuildRecordStore(state_dir.records).path(stack)):
-        if path.exists():
-            target = archive / path.parent.name
-            target.mkdir(mode=0o700, parents=True, exist_ok=True)
-            path.replace(target / path.name)
+def archive_stacks(archives: Mapping[str, Path], state_dir: StateDirectory) -> None:
+    """Move the state and the build record of each stack into the folder that is given for it."""
+    for stack, archive in archives.items():
+        for path in (*state_files(state_dir.states, stack), BuildRecordStore(state_dir.records).path(stack)):
+            if path.exists():
+                target = archive / path.parent.name
+                target.mkdir(mode=0o700, parents=True, exist_ok=True)
+                path.replace(target / path.name)
+    sync_folder(state_dir.states)
+    sync_folder(state_dir.records)
 
 
 def _delete_other_archives(folder: Path, generations: Collection[str]) -> None:

@@ -8,7 +8,7 @@ class RunOptions:
     """The user's options for a plan, deploy or destroy.
 
     Empty `sites` or `departments` means all of them. `replace` and `delete` hold the URNs and stack names that may be
-    destroyed.
+    destroyed. The stacks of `retired_sites`, which the topology no longer has, are left as they are.
     """
 
     sites: tuple[str, ...] = ()
@@ -20,3 +20,4 @@ class RunOptions:
     yes: bool = False
     until: str = "build"
     departments: tuple[str, ...] = ()
+    retired_sites: frozenset[str] = frozenset()

@@ -316,6 +316,13 @@ def _data_loss_error(report: PlanReport) -> GateRefused:
     count = len(report.unapproved_losses)
     listed = "\n     ".join(options)
     fixes = [advise_renamed_from(name) for name in report.missing_names]
+    fixes += (
+        Text(
+            f"to replace the site {site}, add --retire-site {site} (docs/runbooks/replace-site.md)",
+            f"如需替换中心 {site}，请加上 --retire-site {site}（docs/runbooks/replace-site.md）",
+        )
+        for site in dict.fromkeys(stack.site for stack in report.stacks if stack.site not in report.sites)
+    )
     fixes.append(Text(f"if the loss is intended, add:\n     {listed}", f"如确需销毁，请加上：\n     {listed}"))
     return GateRefused(
         Text(

@@ -94,7 +94,8 @@ def make_plan(workspace: Workspace, options: RunOptions, backends: DeployBackend
     require_images(workspace.cloud, workspace.images, workspace.folder)
     records = known_stacks(workspace.home)
     stacks = [initial_stack_plan(workspace, shard.stack, records) for shard in workspace.shards]
-    stacks += [StackPlan(r.stack, r.site, r.kind, StackStatus.REMOVED) for r in removed_stacks(records, workspace)]
+    removed = (one for one in removed_stacks(records, workspace) if one.site not in options.retired_sites)
+    stacks += [StackPlan(one.stack, one.site, one.kind, StackStatus.REMOVED) for one in removed]
     to_preview = [stack for stack in stacks if stack.needs_run or options.refresh]
     unreachable = backends.check_sites(workspace.entries(s.site for s in to_preview)) if to_preview else {}
     new = find_unrecorded(workspace, records, {s.site for s in to_preview} - unreachable.keys(), backends.claims)

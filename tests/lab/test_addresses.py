@@ -111,3 +111,7 @@ def test_site_indices_are_stable_and_unique(before: list[str], after: list[str])
 
     assert len(set(second.values())) == len(after)
     assert all(second[name] == first[name] for name in after if name in first)
+
+
+def test_a_successor_does_not_take_the_index_of_a_site_that_still_has_interfaces() -> None:
+    assert number_sites(["harbour", "south"], {"north": 0, "south": 1}) == {"harbour": 2, "south": 1}

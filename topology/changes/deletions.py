@@ -13,6 +13,10 @@ from topology.model import Department
 from topology.review.data_deletion import TABLE_DELETION, strip_sql_comments
 
 _USE_TITLE = Text("to show another name, change `title` instead", "如需显示其他名称，请修改 `title`")
+_REPLACE_SITE = Text(
+    f"{_USE_TITLE.en}; to replace the data centre, follow docs/runbooks/replace-site.md",
+    f"{_USE_TITLE.zh}；如需替换数据中心，请按 docs/runbooks/replace-site.md 操作",
+)
 
 
 def find_deletions(change: TopologyChange) -> Iterator[Harm]:
@@ -46,7 +50,7 @@ def _find_orphaned_stacks(change: TopologyChange) -> Iterator[Harm]:
             f"中心 {name} 被移除：其堆栈连同全部服务器和数据将无人管理",
         )
         is_renamed = not change.after.sites.keys() <= change.before.sites.keys()
-        yield Harm(ORPHANED_STACKS, ("sites", name), message, _USE_TITLE if is_renamed else NOTHING)
+        yield Harm(ORPHANED_STACKS, ("sites", name), message, _REPLACE_SITE if is_renamed else NOTHING)
 
 
 def _find_other_clouds(change: TopologyChange) -> Iterator[Harm]:

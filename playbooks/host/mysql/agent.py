@@ -257,10 +257,11 @@ class Agent:
         return 1.0
 
     def run_upkeep(self) -> float:
-        """Enforce the size limits, free space, finish a killed put-back, and publish the metrics."""
+        """Admit new members, enforce the size limits, free space, finish a killed put-back, and publish the metrics."""
         own, sizes = self.status, {}
         try:
             self._notes["saved"] = diverged.list_unreviewed()
+            member.admit_declared(self._keeper, self._settings, is_serving=own.is_serving)
             if own.is_serving:
                 sizes = accounts.enforce_size_limits(self._keeper, self._settings)
             unwritable = accounts.list_unwritable_tables(self._keeper) if own.is_serving else []

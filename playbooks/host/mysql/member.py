@@ -35,6 +35,7 @@ START_TIMEOUT_S = 600
 """MySQL gives up entering a group after a minute, but can then hang while it stops its group communication."""
 RESTART_FAILED, CONNECTION_LOST = 3707, 2013
 READ_MEMBERS = "SELECT member_host, member_state, member_role FROM performance_schema.replication_group_members"
+READ_ADMITTED = "SELECT host FROM mysql.user WHERE user = %s AND repl_slave_priv = 'Y'"
 READ_SERVER = """SELECT @@super_read_only, @@offline_mode, @@gtid_executed, @@gtid_purged, @@version, group_name,
     received_transaction_set,
     (SELECT MAX(TIMESTAMPDIFF(SECOND, applying_transaction_original_commit_timestamp, NOW(6)))
@@ -137,6 +138,23 @@ def open_epoch(server: Server, settings: Settings) -> None:
     accounts = ", ".join(f"'{RECOVERY_USER}'@'{address}'" for address in settings.members.values())
     server.run(f"CREATE USER IF NOT EXISTS {accounts} REQUIRE X509")
     server.run(f"GRANT REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN ON *.* TO {accounts}")
+
+
+def admit_declared(server: Server, settings: Settings, *, is_serving: bool) -> None:
+    """Let a new site's member in, and a former one no longer. A restart for that could end the group's majority."""
+    addresses = settings.members.values()
+    if server.read_value("SELECT @@group_replication_ip_allowlist") != ",".join(addresses):
+        server.run(
+            "SET GLOBAL group_replication_group_seeds = %s", ",".join(f"{one}:{GROUP_PORT}" for one in addresses)
+        )
+        server.run("SET GLOBAL group_replication_ip_allowlist = %s", ",".join(addresses))
+    if not is_serving:
+        return
+    admitted = {host for (host,) in server.run(READ_ADMITTED, RECOVERY_USER)}
+    if not admitted.issuperset(addresses):
+        open_epoch(server, settings)
+    for address in admitted.difference(addresses):
+        server.run("DROP USER %s@%s", RECOVERY_USER, address)
 
 
 def hand_over(server: Server, address: str) -> None:

@@ -73,7 +73,7 @@ class Agent:
                 if cache not in self._states:
                     self._admit_password(cache)
             with suppress(redis.RedisError, OSError):
-                self._watch(cache, opinions)
+                self._watch(cache)
             with suppress(redis.RedisError, OSError):
                 elected, info = find_elected(opinions, cache), server.info("replication")
                 is_alone = self._follow_takeover(cache, elected, may_take_over=may_take_over)
@@ -107,17 +107,28 @@ class Agent:
         if not is_candidate(self._servers[cache]):
             self._sentinels[self._settings.address].execute_command("SENTINEL", "FAILOVER", cache)
 
-    def _watch(self, cache: str, opinions: list[dict[str, str]]) -> None:
+    def _watch(self, cache: str) -> None:
         """Make this host's Sentinel watch a cache, starting from the primary that another Sentinel names."""
         sentinel = self._sentinels[self._settings.address]
         if cache not in self._opinions[self._settings.address][1] and cache not in sentinel.sentinel_masters():
+            # They are asked now, because an agent that has just started may not have heard them yet.
+            opinions = (read_opinion(self._sentinels[peer]) or {} for peer in self._settings.peers)
             primary = next((one[cache] for one in opinions if cache in one), self._settings.members[0])
             self._configured.discard(cache)
             sentinel.sentinel_monitor(cache, primary, self._settings.ports[cache], 2)
         if cache not in self._configured:  # also after a start, because the password may be new or was never set
             for option, value in {**SENTINEL_OPTIONS, "auth-pass": self._settings.get_password(cache)}.items():
                 sentinel.sentinel_set(cache, option, value)
+            self._forget_former_hosts(cache)
             self._configured.add(cache)
+
+    def _forget_former_hosts(self, cache: str) -> None:
+        """Sentinel counts a replaced site's host for ever, so that two of the three would be no majority."""
+        sentinel, members = self._sentinels[self._settings.address], self._settings.members
+        peers = (*sentinel.sentinel_sentinels(cache), *sentinel.sentinel_slaves(cache))
+        # It finds the others again through the primary.
+        if sentinel.sentinel_master(cache)["ip"] in members and any(peer["ip"] not in members for peer in peers):
+            sentinel.execute_command("SENTINEL", "RESET", cache)
 
     def _follow_takeover(self, cache: str, elected: str, *, may_take_over: bool) -> bool:
         """Return whether this host serves a cache alone. It is emptied before and after, as its keys are stale."""

@@ -10,6 +10,7 @@ import pytest
 from govcloud.polling import wait_until
 from playbooks.host.mysql import member
 from playbooks.host.mysql.server import Server
+from tests.playbooks.host.local_hosts import wait_for
 
 
 def test_a_malformed_answer_counts_as_no_answer(monkeypatch) -> None:
@@ -35,3 +36,23 @@ def test_only_a_server_that_hangs_while_entering_a_group_is_killed(monkeypatch, 
             member._start_replication(Server("mysql.sock"), "group")
 
     assert calls == ["kill"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_a_running_server_admits_the_declared_members_and_no_former_one(mysql) -> None:
+    """The server is first put into the state in which a site's replacement finds it."""
+    read = "SELECT @@group_replication_ip_allowlist, GROUP_CONCAT(host ORDER BY host) FROM mysql.user"
+    read += " WHERE user = 'govcloud_recovery' AND repl_slave_priv = 'Y'"
+    ((allowed, accounts),) = declared = mysql.query_as_root(read)
+    own, _, new = allowed.split(",")
+    assert new in accounts
+
+    earlier = mysql.query_as_root(
+        f"RENAME USER govcloud_recovery@'{new}' TO govcloud_recovery@'192.0.2.1'",
+        f"SET GLOBAL group_replication_ip_allowlist = '{own},192.0.2.1'",
+        read,
+    )
+
+    assert earlier != declared
+    wait_for(lambda: mysql.query_as_root(read) == declared)

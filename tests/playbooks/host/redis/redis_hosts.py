@@ -70,8 +70,11 @@ class RedisHost:
         return self.run_client(self.ports[cache], "--pass", PASSWORDS[cache], *command)
 
     def query_sentinel(self, *command: str) -> Any:
+        return self.run_sentinel_command("SENTINEL", *command)
+
+    def run_sentinel_command(self, *command: str) -> Any:
         certificate, key = (str(self.host.locate_file(TLS / name)) for name in ("host.crt", "host.key"))
-        return self.run_client(SENTINEL_PORT, "--cert", certificate, "--key", key, "SENTINEL", *command)
+        return self.run_client(SENTINEL_PORT, "--cert", certificate, "--key", key, *command)
 
     def is_serving(self, cache: str) -> bool:
         """Ask the agent, as an application's proxy does."""

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.playbooks.host.local_hosts import wait_for
 from tests.playbooks.host.redis.redis_hosts import (
     CACHES,
     PASSWORDS,
@@ -9,6 +10,7 @@ from tests.playbooks.host.redis.redis_hosts import (
     SESSIONS,
     CommandRefused,
     wait_for_primary,
+    wait_for_sentinels,
     write_replicated_key,
 )
 from topology.kinds.redis import SENTINEL_PORT
@@ -126,3 +128,16 @@ def test_the_other_active_site_replaces_a_lost_primary_which_rejoins_as_a_replic
             lost.query(cache, "SET", "after", "split-brain")
         lost.wait_for_value(cache, "after", "泉州")
         assert wait_for_primary(hosts, cache) is survivors[0]
+
+
+def test_a_restarted_agent_makes_its_sentinel_forget_a_replaced_host(hosts) -> None:
+    """With a fourth Sentinel on record, two would be no majority."""
+    one, primary = hosts[-1], wait_for_primary(hosts, SESSIONS)
+    hello = f"192.0.2.1,{SENTINEL_PORT},{'f' * 40},0,{SESSIONS},{primary.host.address},{primary.ports[SESSIONS]},0"
+    one.run_sentinel_command("PUBLISH", "__sentinel__:hello", hello)
+    assert len(one.query_sentinel("SENTINELS", SESSIONS)) == 3
+
+    one.host.restart_unit("govcloud-redis-agent")
+
+    wait_for(one.has_agents_timeouts)
+    wait_for_sentinels(hosts)

@@ -1,0 +1,266 @@
+"""Both active sites are replaced by docs/runbooks/replace-site.md while clients write: one is lost, one is retired.
+
+The clients and the comparisons use none of govcloud's code.
+"""
+
+import itertools
+import json
+import re
+import secrets
+import shutil
+import signal
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from subprocess import SubprocessError
+from threading import Event, Thread
+
+import psycopg
+import pymysql
+import pytest
+
+from govcloud.errors import GovcloudError
+from govcloud.polling import wait_until
+from tests.lab import census, mysql_city
+from tests.lab.application_city import ApplicationCity
+from tests.lab.command import RunningCommand
+from tests.lab.disaster import SqlClient
+from tests.lab.serve.deployed_city import DeployedCity, deployed
+
+pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
+
+DR, TICKER = "away", "petitions-ticker"
+FAILURES = (psycopg.Error, pymysql.Error, SubprocessError, GovcloudError, OSError)
+MAX_PAUSE_S = 90
+"""This only detects an outage that lasts until a replica has been copied."""
+
+
+def add_applications(city: DeployedCity) -> None:
+    """Give every kind of data a user, and the site that will be lost the only repository."""
+    shutil.copytree(Path(__file__).with_name("ticker") / "files", city.folder / "ticker")
+    with city.edit() as data:
+        data["services"]["packages"]["placement"] = {"north": 1}
+        applications = data["departments"]["petitions"]["applications"]
+        applications["archive"]["needs"] |= {"pg": {"database": "records"}, "docs": {"bucket": "files", "size_gb": 1}}
+        applications["ticker"] = {
+            "template": "web",
+            "tier": "important",
+            "port": 8000,
+            "needs": {
+                "db": {"database": "records", "connections": 5},
+                "sessions": {"cache": "caches", "memory_mb": 32},
+                "shared": {"folder": "/srv/ticker", "store": "files", "size_gb": 1},
+            },
+            "program": {
+                "files": "ticker",
+                "units": ["ticker.service"],
+                "hooks": {"migrate": {"command": ["/usr/bin/python3", "/opt/ticker/migrate.py"]}},
+            },
+            "probe": {
+                "ready": "/",
+                "write": [{"sql": "INSERT INTO marks VALUES ({mark})"}],
+                "read": [{"sql": "SELECT mark FROM marks WHERE mark = {mark}", "contains": "{mark}"}],
+            },
+        }
+
+
+@pytest.fixture(scope="module")
+def lab() -> Iterator[DeployedCity]:
+    with (
+        tempfile.TemporaryDirectory(prefix="govcloud-sites-", dir="/var/tmp") as name,
+        deployed(DeployedCity(Path(name), mysql_city.TOPOLOGY), add_applications) as made,
+    ):
+        yield made
+
+
+def open_city(lab: DeployedCity) -> ApplicationCity:
+    """The injector knows the sites that the topology has now."""
+    return ApplicationCity(lab.path, lab.govcloud.environ, lab.folder)
+
+
+def rename_site(lab: DeployedCity, old: str, new: str) -> None:
+    lab.path.write_text(re.sub(rf"\b{old}\b", new, lab.path.read_text(encoding="utf-8")), encoding="utf-8")
+
+
+def ask_cache(city: ApplicationCity, *commands: str) -> list[str]:
+    return city.run_on(f"{TICKER}-{DR}-1", "python3", "-c", mysql_city.CACHE_CLIENT, *commands).splitlines()
+
+
+@dataclass
+class Writers:
+    """The time at which each key was acknowledged, by kind of data."""
+
+    acknowledged: dict[str, dict[str, float]] = field(default_factory=dict)
+
+    def wait_for_writes(self) -> None:
+        since = time.monotonic()
+
+        def list_idle() -> list[str]:
+            return [kind for kind, keys in self.acknowledged.items() if max([0, *list(keys.values())]) < since]
+
+        assert wait_until(lambda: not list_idle(), 2 * MAX_PAUSE_S, 1.0), list_idle()
+
+    def measure_pauses(self, since: float) -> dict[str, float]:
+        times = {
+            kind: [since, *(at for at in list(keys.values()) if at > since)] for kind, keys in self.acknowledged.items()
+        }
+        return {kind: round(max(b - a for a, b in itertools.pairwise(one)), 1) for kind, one in times.items()}
+
+
+@contextmanager
+def keep_writing(city: ApplicationCity) -> Iterator[Writers]:
+    """Write rows, objects, files and cache keys through the DR site's proxies, which are never replaced."""
+    (values,) = city.read_values(mysql_city.ARCHIVE)
+    values["docs"]["addresses"] = values["docs"]["addresses"][-1:]
+    postgresql = {"conninfo": values["pg"]["url"], "hostaddr": values["pg"]["addresses"][-1], "connect_timeout": 3}
+
+    def run_postgresql(statement: str) -> bool:
+        with psycopg.connect(**postgresql, sslrootcert=str(city.ca_file), autocommit=True) as connection:
+            return bool(connection.execute(statement))
+
+    def run_mysql(statement: str) -> bool:
+        with closing(mysql_city.connect(city, values["db"], values["db"]["addresses"][-1], 3)) as connection:
+            return connection.query(statement) >= 0
+
+    writes: dict[str, Callable[[str], bool]] = {
+        "postgresql": lambda key: run_postgresql(f"INSERT INTO keys_written VALUES ('{key}')"),
+        "mysql": lambda key: run_mysql(f"INSERT INTO keys_written VALUES ('{key}')"),
+        "objects": lambda key: city.send_s3_request(values, key, "-m", "5", "-XPUT", "-d", key)[1] == "200",
+        "files": lambda key: not city.run_on(f"{TICKER}-{DR}-1", *WRITE_FILE, key),
+        "cache": lambda key: ask_cache(city, f"SET {key} 1") == ["+OK"],
+    }
+    for run in (run_postgresql, run_mysql):
+        run("CREATE TABLE IF NOT EXISTS keys_written (id char(16) PRIMARY KEY)")
+    writers, stop = Writers({kind: {} for kind in writes}), Event()
+
+    def repeat(kind: str) -> None:
+        while not stop.wait(0.2 if kind.endswith("sql") else 2.0):
+            with suppress(*FAILURES):
+                if writes[kind](key := secrets.token_hex(8)):
+                    writers.acknowledged[kind][key] = time.monotonic()
+
+    threads = [Thread(target=repeat, args=(kind,)) for kind in writes]
+    for thread in threads:
+        thread.start()
+    try:
+        writers.wait_for_writes()
+        yield writers
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+AS_PROGRAM = ("runuser", "-u", "application", "--")
+WRITE_FILE = (*AS_PROGRAM, "sh", "-c", 'printf %s "$0" | dd status=none conv=fsync of="/srv/ticker/$0"')
+
+
+def assert_site_has_all(city: ApplicationCity, site: str, writers: Writers) -> None:
+    """Read the rows from the site's own servers, and the objects and files from its object server's disk."""
+    database = city.read_values(mysql_city.ARCHIVE)[0]
+    mysql = SqlClient(city.injector, "mysql", "content")
+    readers = {
+        "postgresql": lambda: city.query(f"records-{site}-1", database["pg"]["name"], "TABLE keys_written"),
+        "mysql": lambda: mysql.query(site, f"TABLE {database['db']['name']}.keys_written"),
+        "objects": lambda: city.run_on(f"files-{site}-1", "sh", "-c", PRINT_OBJECTS),
+    }
+    for kind, read in (readers | {"files": readers["objects"]}).items():
+        wanted = writers.acknowledged[kind].keys()
+        assert wait_until(lambda wanted=wanted, read=read: wanted <= set(read().split()), 120, 5.0), kind
+
+
+PRINT_OBJECTS = (
+    "find /srv/node/data/objects/ /var/lib/pgbackrest/objects/ -name '*.data' -size -2 2>/dev/null | xargs awk 1"
+)
+
+
+def assert_site_takes_over(city: ApplicationCity, site: str, other: str, writers: Writers) -> None:
+    """The successor survives a drill as the lost site, and then serves everything when the other site loses power."""
+    city.run_drill("site-network-loss", "--site", site)
+    city.wait_until_healthy()
+    city.run("lab power off", "--site", other)
+    time.sleep(15)  # until the lost site's last acknowledgements cannot arrive any more
+    writers.wait_for_writes()
+
+
+def test_a_lost_site_is_replaced(lab: DeployedCity) -> None:
+    city = open_city(lab)
+    city.run("switchover", "--to", "north", "--yes", expect=None)
+    with keep_writing(city) as writers:
+        city.run("lab power off", "--site", "north")
+        time.sleep(15)
+        writers.wait_for_writes()
+        began, cached = time.monotonic(), secrets.token_hex(8)
+        assert ask_cache(city, f"SET {cached} 1") == ["+OK"]
+
+        rename_site(lab, "north", "harbour")
+        city.run("lab up")
+        city = open_city(lab)
+        assert "--retire-site north" in city.deploy(expect=4).err
+        killed = RunningCommand(
+            ("deploy", str(lab.path), "--yes", "--no-patch", "--retire-site", "north"), city.environ
+        )
+        assert wait_until(lambda: has_started(city, "quorum-harbour-1", "etcd") or killed.process.poll(), 1200, 2.0)
+        assert killed.signal(signal.SIGKILL), killed.wait().text
+        killed.wait()
+        city.deploy("--retire-site", "north")
+        city.wait_until_healthy()
+        writers.wait_for_writes()
+
+        pauses = writers.measure_pauses(began)
+        print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
+        assert max(pauses.values()) < MAX_PAUSE_S
+        assert city.run("plan", "--json").document["destroys"] == []
+        assert_site_takes_over(city, "harbour", "south", writers)
+        assert ask_cache(city, f"EXISTS {cached}") == [":1"]
+    assert_site_has_all(city, "harbour", writers)
+    print("acknowledged and kept:", {kind: len(keys) for kind, keys in writers.acknowledged.items()})
+    city.run("lab power on", "--site", "south")
+    city.run("recover", "--yes")
+
+
+def has_started(city: ApplicationCity, host: str, unit: str) -> bool:
+    with suppress(GovcloudError):
+        return city.run_on(host, "systemctl", "is-active", unit) == "active"
+    return False
+
+
+def test_a_retired_site_is_replaced(lab: DeployedCity) -> None:
+    """The old site keeps running while its successor is built, and its stopped servers are not deleted."""
+    city = open_city(lab)
+    (other,) = {one.name for one in city.sites} - {"south", DR}
+    city.wait_until_healthy()
+    with keep_writing(city) as writers, census.connect("twocity-south", lab.folder / "clouds.yaml") as old:
+        began = time.monotonic()
+        city.run("switchover", "--to", other, "--yes", expect=None)
+        earlier = lab.path.read_text(encoding="utf-8")
+        with lab.edit() as data:
+            data["sites"]["hill"] = data["sites"]["south"] | {"openstack": "twocity-hill"}
+            links = [json.loads(json.dumps(one).replace('"south"', '"hill"')) for one in data["links"]]
+            data["links"] += [one for one in links if "hill" in one["between"]]
+        city.run("lab up")  # the lab would unplug a site that the topology lacks
+        lab.path.write_text(earlier, encoding="utf-8")
+        rename_site(lab, "south", "hill")
+        city.deploy("--site", "hill", "--until", "build")
+        refused = city.deploy("--retire-site", "south", "--json", expect=4)
+        assert "retire-site-in-use" in refused.out
+
+        servers = list(old.compute.servers(all_projects=True))
+        for server in servers:
+            old.compute.stop_server(server)
+        for server in servers:
+            old.compute.wait_for_server(server, "SHUTOFF", wait=300)
+        time.sleep(60)
+        city = open_city(lab)
+        city.deploy("--retire-site", "south")
+        city.wait_until_healthy()
+        writers.wait_for_writes()
+
+        pauses = writers.measure_pauses(began)
+        print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
+        assert max(pauses.values()) < MAX_PAUSE_S
+        assert {one.id for one in old.compute.servers(all_projects=True)} == {one.id for one in servers}
+    assert_site_has_all(city, "hill", writers)
