@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
 import sys
 from collections.abc import Iterator
@@ -16,6 +17,7 @@ from lab.hosts import image_setup, qemu_image
 from lab.hosts.recipe import BaseImageRecipe, parse_recipe
 from lab.locks import file_lock
 from lab.processes import is_alive
+from topology.model.releases import RELEASES
 
 BUILD_TIMEOUT_S = 1200.0
 MAX_RECIPE_BYTES = 64 * 1024
@@ -100,8 +102,13 @@ def _apt_sources(recipe: BaseImageRecipe) -> list[str]:
 
 
 def source_lines(index_targets: str, recipe: BaseImageRecipe) -> Iterator[str]:
-    """Yield a sources.list line for each APT index target ("site release component") of the recipe's release."""
+    """Yield a sources.list line for each APT index target ("site release component") of the recipe's release.
+
+    A machine that runs another release gets it from the same mirrors.
+    """
     releases = {recipe.suite, f"{recipe.suite}-updates", f"{recipe.suite}-security"}
+    if recipe.suite not in index_targets.split():
+        index_targets = re.sub(rf"(?<= )({'|'.join(RELEASES)})\b", recipe.suite, index_targets)
     signed = f"[signed-by={KEYRING}] " if KEYRING.exists() else ""
     for site, release, component in dict.fromkeys(tuple(line.split()) for line in index_targets.splitlines() if line):
         if release in releases and component in recipe.components:

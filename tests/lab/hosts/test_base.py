@@ -29,14 +29,15 @@ def test_base_path_depends_on_the_recipe(tmp_path: Path) -> None:
     assert base_image_path(tmp_path, RECIPE) != base_image_path(tmp_path, RECIPE + "packages: [jq]\n")
 
 
-def test_apt_sources_are_the_machines_for_that_release() -> None:
+@pytest.mark.parametrize("suite", ["bookworm", "trixie"])
+def test_apt_sources_are_the_machines_for_that_release(suite: str) -> None:
     """Other releases, components and archives are excluded, and nothing is listed twice."""
-    lines = list(source_lines(TOLD, BaseImageRecipe(suite="bookworm", architecture="amd64")))
+    lines = list(source_lines(TOLD, BaseImageRecipe(suite=suite, architecture="amd64")))
 
     assert [line.split("] ")[-1].removeprefix("deb ") for line in lines] == [
-        "http://mirror.example/debian bookworm main",
-        "http://mirror.example/debian bookworm-updates main",
-        "http://mirror.example/security bookworm-security main",
+        f"http://mirror.example/debian {suite} main",
+        f"http://mirror.example/debian {suite}-updates main",
+        f"http://mirror.example/security {suite}-security main",
     ]
 
 
