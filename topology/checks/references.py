@@ -79,6 +79,7 @@ REFERENCES = (
     _build_reference_rule("T232", "departments.*.applications.*.site", "sites"),
     _build_reference_rule("T233", "departments.*.applications.*.protect.to", "sites"),
     _build_reference_rule("T234", "services.*.receivers.*.departments.*", "departments"),
+    _build_reference_rule("T239", "default_image", "images"),
     _build_reference_rule("T410", "departments.*.owner", "owners"),
     _build_reference_rule("T411", "owners.*.owner", "owners"),
     _build_reference_rule("T412", "demand.*.department", "departments"),
@@ -103,6 +104,9 @@ def _find_undefined_names(reference: ReferenceRule, data: dict[str, Any], places
     pattern = tuple(reference.at.split("."))
     owner = object_at(pattern[:-1])
     default = owner.model_fields[pattern[-1]].default if owner else None
+    # `default_image` is checked only where it is written, and then stands for every `image` that is omitted.
+    if reference.to == "images" and ("default_image" in data or reference.at == "default_image"):
+        default = None
     for path, value in _iter_matching_values(data, pattern, default):
         name = path[-1] if reference.keys else value
         if isinstance(name, str) and name not in seen:

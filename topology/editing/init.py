@@ -18,7 +18,7 @@ from topology.editing.application_folder import (
 from topology.model.values import NAME_PATTERN
 
 DEFAULT_NAME = "mycity"
-IMAGE = "debian-12.yaml"
+IMAGE = "debian-13.yaml"
 EXAMPLE = "powerdns"
 APPLICATION = "domains"
 _PROGRAM_PLACEHOLDER = "@PROGRAM@"

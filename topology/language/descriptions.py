@@ -76,7 +76,10 @@ OBJECT_DESCRIPTIONS: dict[str, Text] = {
 _TITLE = Text("The display name.", "显示名称。")
 _COUNT = Text("Servers at each active site.", "每个生产中心的服务器台数。")
 _DR_COUNT = Text("Servers at each DR site.", "每个灾备中心的服务器台数。")
-_IMAGE = Text("The boot image, one of `images`.", "启动镜像，取自 `images`。")
+_IMAGE = Text(
+    "The boot image, one of `images`. `default_image` changes the default.",
+    "启动镜像，取自 `images`；默认值可用 `default_image` 更改。",
+)
 _VOLUME = Text("Size of a data volume per server, in GiB; 0 means none.", "每台服务器的数据卷大小（GiB）；0 表示没有。")
 _OPENINGS = Text(
     "The ingress rules of its servers; all other ports are closed.", "服务器的入站规则；其余端口一律关闭。"
@@ -110,6 +113,9 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "tiers": Text("The recovery objectives of applications and services.", "应用与服务须达到的恢复目标等级。"),
         "images": Text("The boot images.", "启动镜像。"),
+        "default_image": Text(
+            "The image of each template and service that names none.", "未指定镜像的模板和服务所用的镜像。"
+        ),
         "templates": Text("The server templates for applications.", "应用模板。"),
         "services": Text("The replicated services.", "有副本的公共服务。"),
         "departments": Text("The departments (tenants).", "各部门（租户）。"),

@@ -21,7 +21,7 @@ from topology.model.data_flows import DataFlow, Wave
 from topology.model.flows import ExternalSystem, NetworkFlow
 from topology.model.oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.model.rehearsals import Rehearsals
-from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, RELEASES, Architecture, Platform, Suite
+from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, DEFAULT_IMAGE, RELEASES, Architecture, Platform, Suite
 from topology.model.renames import (
     CurrentNames,
     collect_current_names,
@@ -156,6 +156,7 @@ class Cloud(Strict):
     internal_domains: tuple[DomainSuffix, ...] | None = None
     tiers: Mapping[Name, Tier] = {}
     images: Mapping[Name, Image] = {}
+    default_image: Name = DEFAULT_IMAGE
     templates: Mapping[Name, Template] = {}
     services: Mapping[Name, Service] = {}
     departments: Mapping[Name, Department] = {}
@@ -203,6 +204,18 @@ class Cloud(Strict):
                 # The key stays unset, so that checks and dumps can still tell a default from a choice.
                 services[name] = Service.model_construct(service.model_fields_set, **{**dict(service), "sync": "none"})
         self.__dict__["services"] = services  # the model is frozen for its users
+        return self
+
+    @model_validator(mode="after")
+    def _resolve_default_image(self) -> Self:
+        """Give `default_image` to each template and service that names no image. Their key stays unset."""
+        for section in ("templates", "services"):
+            self.__dict__[section] = {  # the model is frozen for its users
+                name: one
+                if "image" in one.model_fields_set
+                else one.model_construct(one.model_fields_set, **{**dict(one), "image": self.default_image})
+                for name, one in getattr(self, section).items()
+            }
         return self
 
     @model_validator(mode="after")

@@ -4,6 +4,8 @@ from typing import Literal, NamedTuple
 
 Suite = Literal["bookworm", "trixie"]
 DEFAULT: Suite = "bookworm"
+DEFAULT_IMAGE = "debian-12"
+"""Neither default may change, because deployed topologies omit the keys. `govcloud init` writes newer values."""
 
 
 class Release(NamedTuple):

@@ -9,6 +9,7 @@ from topology.kind_names import DECLARABLE_KIND_NAMES
 from topology.model.applications import Application
 from topology.model.mysql import MysqlSettings
 from topology.model.receivers import Receiver
+from topology.model.releases import DEFAULT_IMAGE
 from topology.model.rehearsals import DrillConsent
 from topology.model.values import (
     Count,
@@ -56,7 +57,7 @@ class Template(Strict):
     count: Count = 1
     dr_count: Count = 0
     zone: Name
-    image: Name = "debian-12"
+    image: Name = DEFAULT_IMAGE
     openings: tuple[Opening, ...] = ()
     volume_gb: Size = 0
     floating: Annotated[bool, Field(strict=True)] = False
@@ -82,7 +83,7 @@ class Service(Strict):
     ttl: Duration = 5
     zone: Name | None = None
     flavor: FlavorSize = FlavorSize(vcpus=1, ram_gb=1, disk_gb=10)
-    image: Name = "debian-12"
+    image: Name = DEFAULT_IMAGE
     volume_gb: Size = 0
     volume_type: OpenStackName | None = None
     openings: tuple[Opening, ...] = ()

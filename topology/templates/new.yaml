@@ -44,7 +44,7 @@ sites:
 # That is enough for the lab. For an existing OpenStack, also state what it has; `govcloud preflight` checks this
 # and suggests these lines. 已有的 OpenStack 还须写明其自身条件，可由 govcloud preflight 核对并给出建议：
 #     external: {edge: {network: public}}      its external network, by name or id   已有的外部网络
-#     images: {debian-12: Debian 12}           an image that is already in Glance    已有的镜像
+#     images: {debian-13: Debian 13}           an image that is already in Glance    已有的镜像
 #     roles: {manager: member}                 Keystone before 2023.2 has no manager 旧版 Keystone 没有 manager 角色
 #     access: {jump: [bastion]}                if its subnets are not routed         子网无路由可达时使用跳板机
 
@@ -78,10 +78,11 @@ tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 5, full_backup: daily}
   standard: {rto: 4h, rpo: 15m, gbt20988: 2}
 
-# Images are uploaded to every site. Their paths are relative to this file.
-# 镜像文件放在本文件旁，上传至每个中心。
+# Images are uploaded to every site. Their paths are relative to this file. `release` determines the versions of the services.
+# 镜像文件放在本文件旁，上传至每个中心；release 决定各服务的版本。
 images:
-  debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
+  debian-13: {file: images/debian-13.yaml, release: trixie, min_disk_gb: 10, min_ram_mb: 512}
+default_image: debian-13
 
 # Templates define the servers of applications. `count` is servers per active site, `dr_count` per DR site. `openings`
 # are the ingress rules, and all other ports are closed; the source is a zone, `department` (its own servers) or `any`.

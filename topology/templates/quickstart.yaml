@@ -20,7 +20,8 @@ tiers:
   # The lowest level that can be written, because there are no backups. 没有备份，故只填最低级别。
   critical: {rto: 60s, rpo: 0s, gbt20988: 1}
 images:
-  debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
+  debian-13: {file: images/debian-13.yaml, release: trixie, min_disk_gb: 10, min_ram_mb: 512}
+default_image: debian-13
 services:
   records: {kind: postgresql, tier: critical, department: town-hall, placement: {east: 1, west: 1, remote: 1}}
   quorum: {kind: etcd, department: town-hall, placement: {east: 1, west: 1, remote: 1}}

@@ -5,6 +5,7 @@ import shlex
 from pathlib import Path
 
 import pytest
+import yaml
 
 import cli
 from commands.registration import run_cli
@@ -25,14 +26,16 @@ def test_new_topology_has_no_findings(tmp_path: Path) -> None:
 
     assert read(topology).findings == ()
     assert load_cloud(topology.parent).name == "mycity"
-    assert recipe == tmp_path / "mycity" / "images" / "debian-12.yaml"
+    assert recipe == tmp_path / "mycity" / "images" / "debian-13.yaml"
 
 
-def test_new_topology_names_files_that_exist(tmp_path: Path) -> None:
-    """The image recipe that the topology refers to is written too."""
-    topology, *_ = write_template(tmp_path)
+@pytest.mark.parametrize("template", ["new", "mysql", "quickstart"])
+def test_new_topology_runs_debian_13_from_a_recipe_that_is_written(tmp_path: Path, template: str) -> None:
+    """The hosts of its managed application do too."""
+    cloud = load_cloud(write_template(tmp_path, "harbour", template)[0])
 
-    assert all((tmp_path / image.file).is_file() for image in load_cloud(topology).images.values())
+    assert {cloud.release_of(name) for name in cloud.services} == {"trixie"}
+    assert [yaml.safe_load((tmp_path / one.file).read_bytes())["suite"] for one in cloud.images.values()] == ["trixie"]
 
 
 def test_new_topology_takes_a_given_name(tmp_path: Path) -> None:
@@ -77,10 +80,10 @@ def test_new_topology_never_overwrites(tmp_path: Path) -> None:
 def test_new_topology_keeps_an_existing_image_recipe(tmp_path: Path) -> None:
     """The user's own recipe is not overwritten."""
     (tmp_path / "images").mkdir()
-    (tmp_path / "images" / "debian-12.yaml").write_text("mine")
+    (tmp_path / "images" / "debian-13.yaml").write_text("mine")
 
     assert write_template(tmp_path, "harbour") == [tmp_path / "harbour.yaml", tmp_path / "apps/domains"]
-    assert (tmp_path / "images" / "debian-12.yaml").read_text() == "mine"
+    assert (tmp_path / "images" / "debian-13.yaml").read_text() == "mine"
 
 
 def test_new_topology_below_a_regular_file_fails(tmp_path: Path) -> None:

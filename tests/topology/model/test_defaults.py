@@ -76,3 +76,33 @@ def test_contradiction_of_rpo_0_fails_validation_but_loads(
 def test_model_knows_every_database_kind() -> None:
     """A kind that is missing from the model's list would silently replicate asynchronously."""
     assert {name for name in SERVICE_KIND_NAMES if get_kind_spec(name).is_database} == DATABASE_KINDS
+
+
+def write_images(folder: Path, **keys: str) -> Path:
+    """Write a city with both images, in which only `quorum` names one."""
+    data = yaml.safe_load((path := write_city(folder, {}, {})).read_text(encoding="utf-8"))
+    del data["default_image"]
+    data["images"]["debian-12"] = {"file": "images/debian-12.yaml"}
+    data["services"]["quorum"]["image"] = "debian-12"
+    path.write_text(yaml.safe_dump(data | keys), encoding="utf-8")
+    return path
+
+
+@pytest.mark.parametrize(
+    ("keys", "image", "suite"),
+    [({}, "debian-12", "bookworm"), ({"default_image": "debian-13"}, "debian-13", "trixie")],
+)
+def test_service_keeps_debian_12_unless_the_topology_names_a_default(
+    tmp_path: Path, keys: dict[str, str], image: str, suite: str
+) -> None:
+    """Topologies that were written for 1.1 omit `image` and `release`, and their hosts must not change."""
+    cloud = load_cloud(write_images(tmp_path, **keys))
+
+    assert (cloud.services["records"].image, cloud.release_of("records")) == (image, suite)
+    assert cloud.release_of("quorum") == "bookworm"
+
+
+def test_misspelt_default_image_is_reported_once(tmp_path: Path) -> None:
+    findings = validate([write_images(tmp_path, default_image="debian13")]).findings
+
+    assert [(one.id, one.path) for one in findings] == [("T239", "default_image")]
