@@ -34,6 +34,8 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 os.environ.pop("GOVCLOUD_TOPOLOGY", None)
 # A deployment to mock sites must not install a timer on this machine.
 os.environ["GOVCLOUD_RENEWAL_TIMER"] = "off"
+# The findings of a topology must not change when its software reaches its end of life.
+os.environ["GOVCLOUD_SUPPORT_DATE"] = "2026-01-01"
 
 # What tests/tools.sh has unpacked.
 os.environ["PATH"] += os.pathsep + str(Path(sys.prefix, "tools"))

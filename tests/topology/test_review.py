@@ -16,6 +16,7 @@ from topology.review.run import REVIEW_RULES
 from topology.validate import validate
 
 FILE_RULES = {"T612", "T613", "T822", "T823", "T875"}
+DATED_RULES = {"T618", "T619"}
 
 
 def review_ids(folder: Path, changes: dict[str, Any]) -> set[str]:
@@ -54,10 +55,10 @@ def test_rule_triggers_only_beyond_its_limit(case: dict[str, Any], tmp_path: Pat
 
 
 def test_every_review_rule_has_a_boundary_case() -> None:
-    """Each rule is in limits.yaml, or in the file of its topic, except those that need files on disk."""
+    """Each rule is in limits.yaml, or in the file of its topic, except those that need files on disk or a date."""
     cases = [case for name in ("limits", "operations", "rehearsals", "whole-servers") for case in load_cases(name)]
 
-    assert {case["rule"] for case in cases} | FILE_RULES == {review.rule.id for review in REVIEW_RULES}
+    assert {case["rule"] for case in cases} | FILE_RULES | DATED_RULES == {review.rule.id for review in REVIEW_RULES}
 
 
 @pytest.mark.parametrize("path", list_shipped_topologies(), ids=lambda path: path.stem)

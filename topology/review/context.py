@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -70,6 +70,7 @@ class ReviewContext:
 
     `schedules` is keyed by calendar expression, and is None if systemd is unavailable. `images` is keyed by image name.
     `program_texts` and `artifact_checksums` are keyed by their path relative to the topology.
+    `support_date` is the day with which ends of life are compared.
     """
 
     cloud: Cloud
@@ -80,6 +81,7 @@ class ReviewContext:
     now: datetime = field(default_factory=lambda: datetime.now(UTC))
     artifact_checksums: Mapping[str, str] = field(default_factory=dict)
     addresses: AddressPlan | None = None
+    support_date: date = date.min
 
     @cached_property
     def active_sites(self) -> tuple[str, ...]:

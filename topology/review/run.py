@@ -1,12 +1,14 @@
 """Runs all review rules on a valid topology."""
 
+import os
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from govcloud.errors import WrongUsage
 from govcloud.text import Text, abbreviate_names
 from topology.addressing.addresses import AddressPlan
 from topology.derived.calendars import MAX_EXPRESSIONS, evaluate_schedules
@@ -30,6 +32,7 @@ from topology.review.demand import DEMAND_REVIEWS
 from topology.review.dr_dependencies import DR_DEPENDENCY_REVIEWS
 from topology.review.drill_coverage import DRILL_COVERAGE_REVIEWS
 from topology.review.drills import DRILL_REVIEWS, format_local_time
+from topology.review.end_of_life import END_OF_LIFE_REVIEWS
 from topology.review.exposure import EXPOSURE_REVIEWS
 from topology.review.failover import FAILOVER_REVIEWS
 from topology.review.feasibility import FEASIBILITY_REVIEWS
@@ -48,6 +51,7 @@ from topology.review.rehearsals import REHEARSAL_REVIEWS, describe_lab_only_sche
 from topology.review.secrets import SECRET_REVIEWS
 from topology.review.whole_servers import WHOLE_SERVER_REVIEWS
 
+SUPPORT_DATE_VARIABLE = "GOVCLOUD_SUPPORT_DATE"
 REVIEW_RULES = (
     *LINK_REVIEWS,
     *OBJECTIVE_REVIEWS,
@@ -61,6 +65,7 @@ REVIEW_RULES = (
     *INGRESS_REVIEWS,
     *PARTY_REVIEWS,
     *LIMIT_REVIEWS,
+    *END_OF_LIFE_REVIEWS,
     *DRILL_REVIEWS,
     *EXPOSURE_REVIEWS,
     *ACCESS_REVIEWS,
@@ -106,7 +111,8 @@ def review_topology(cloud: Cloud, folder: Path, places: Places, addresses: Addre
     now = datetime.now(UTC)
     times = evaluate_schedules(expressions, now, cloud.time_zone)
     texts, checksums = read_program_texts(cloud, folder), read_artifact_checksums(cloud, folder)
-    context = ReviewContext(cloud, times, inspect_image_files(cloud, folder), places, texts, now, checksums, addresses)
+    images, support_date = inspect_image_files(cloud, folder), _read_support_date(now)
+    context = ReviewContext(cloud, times, images, places, texts, now, checksums, addresses, support_date)
     problems = [(review.rule, one) for review in REVIEW_RULES for one in islice(review.run(context), MAX_FINDINGS)]
     findings = places.make_findings((rule, one) for rule, one in problems if isinstance(one, Problem))
     findings += (
@@ -117,6 +123,16 @@ def review_topology(cloud: Cloud, folder: Path, places: Places, addresses: Addre
     skipped = tuple(_list_skipped_checks(context))
     remarks = (*_describe_next_drill(context), *describe_lab_only_schedules(cloud))
     return ReviewResult(tuple(findings), skipped, remarks, context.protection)
+
+
+def _read_support_date(now: datetime) -> date:
+    text = os.environ.get(SUPPORT_DATE_VARIABLE)
+    try:
+        return date.fromisoformat(text) if text else now.date()
+    except ValueError:
+        what = Text(f"{text!r} is not a date", f"{text!r} 不是日期")
+        fix = Text("write a date such as 2028-01-31, or unset the variable", "请写形如 2028-01-31 的日期，或取消该变量")
+        raise WrongUsage(what, code="support-date-invalid", where=SUPPORT_DATE_VARIABLE, fix=fix) from None
 
 
 def _list_skipped_checks(context: ReviewContext) -> Iterator[SkippedCheck]:
