@@ -95,6 +95,15 @@ def test_links_in_page_have_a_target(page: Path) -> None:
     assert missing == []
 
 
+def test_advice_to_forward_the_zone_includes_the_dnssec_exemption() -> None:
+    """`.internal` is not in the signed root, so a validating resolver would answer SERVFAIL."""
+    paragraphs = (" ".join(one.split()) for page in pages() for one in text_of(page).split("\n\n"))
+    advice = [one for one in paragraphs if re.search(r"forward `\S+\.internal`", one)]
+
+    assert advice
+    assert [one for one in advice if "`domain-insecure`" not in one or "`validate-except`" not in one] == []
+
+
 def test_settings_in_code_are_in_operations_page() -> None:
     """Every GOVCLOUD_ variable the code reads is documented, and no other is."""
     code = {name for source in modules() if source.package != "tests" for name in SETTING.findall(source.text)}

@@ -8,6 +8,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
 
 from tests.repository.sources import ROOT, listed
 
@@ -67,6 +68,14 @@ def test_wheel_content_is_complete(wheel: Path) -> None:
 
     assert promised() - inside == set()
     assert "topology/quanzhou.yaml" in inside
+
+
+def test_later_releases_of_ansible_are_allowed() -> None:
+    """A release of ansible-core is supported for about 18 months, so an upper bound soon forces an unsupported one."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    (ansible,) = (one for one in map(Requirement, project["dependencies"]) if one.name == "ansible-core")
+
+    assert {one.operator for one in ansible.specifier} == {">="}
 
 
 def test_wheel_content_leaves_tests_and_state_out(wheel: Path) -> None:
