@@ -43,14 +43,14 @@ _VIEWER_HELP = CommandHelp(
 )
 _RECEIVER_HELP = CommandHelp(
     Text(
-        "Store the secret of an alert receiver. It is the URL, with a robot's signing key on a second line, or the "
-        "mail password.",
-        "保存告警接收方的密钥。即其 URL（机器人的签名密钥写在第二行），或邮箱密码。",
+        "Store the secret of a receiver of alerts or metrics. It is the URL, with a robot's signing key on a second "
+        "line, or the password or token.",
+        "保存告警或指标接收方的密钥。即其 URL（机器人的签名密钥写在第二行），或密码、令牌。",
     ),
     (f"govcloud secrets receiver {EXAMPLE_TOPOLOGY} duty --from-file robot.txt",),
 )
 ReceiverName = Annotated[
-    str, typer.Argument(help=Text("its name under `receivers`", "其在 `receivers` 下的名称").say(LANG))
+    str, typer.Argument(help=Text("its name in the monitoring service", "其在监控服务中的名称").say(LANG))
 ]
 ReceiverFile = Annotated[
     Path, build_option("--from-file", "read it from this file, or - for stdin", "从此文件读取，- 表示标准输入", "FILE")
@@ -168,19 +168,20 @@ def _warn_unfinished_rotation(console: Console, credentials: CloudSecrets, path:
 def receiver(console: Console, path: o.Topology, name: ReceiverName, from_file: ReceiverFile = Path("-")) -> None:
     from commands.app.secrets import print_stored, read_secret_option
     from inventories.application_access import store_secret
-    from inventories.receivers import name_receiver_secret, parse_receiver_secret
+    from inventories.receivers import list_secret_holders, name_receiver_secret, parse_receiver_secret
     from playbooks.controller.deployed_cloud import open_cloud
 
     deployed = open_cloud(path, console.note)
-    services = {one: key for key, service in deployed.cloud.services.items() for one in service.receivers}
-    if name not in services:
-        names = ", ".join(services) or "-"
-        what = Text("the topology has no such receiver", "拓扑中没有该接收方")
+    holders = list_secret_holders(deployed.cloud)
+    if name not in holders:
+        names = ", ".join(holders) or "-"
+        what = Text("the topology has no such receiver with a secret", "拓扑中没有需要密钥的该接收方")
         fix = Text(f"choose one of: {names}", f"请从中选择：{names}")
         raise WrongUsage(what, code="receiver-unknown", where=name, fix=fix)
     text = read_secret_option(console, from_file, rotate=False) or ""
-    secret = parse_receiver_secret(name, deployed.cloud.services[services[name]].receivers[name], text)
-    hosts = store_secret(deployed.inventory, name_receiver_secret(name), secret, {services[name]}, console.note)
+    service, holder = holders[name]
+    secret = parse_receiver_secret(name, holder, text)
+    hosts = store_secret(deployed.inventory, name_receiver_secret(name), secret, {service}, console.note)
     print_stored(console, path, hosts)
 
 

@@ -295,6 +295,11 @@ class MonitoringServerView(ComponentView):
         return {name: receiver["kind"] for name, receiver in self._variables["monitoring_receivers"].items()}
 
     @property
+    def remote_write(self) -> tuple[str, ...]:
+        """The names of the outside servers that get its metrics."""
+        return tuple(self._variables.get("monitoring_remote_write", ()))
+
+    @property
     def targets(self) -> tuple[tuple[str, str], ...]:
         """The host name and Prometheus job of each scrape target."""
         labels = (target["labels"] for target in self._variables["monitoring_targets"])

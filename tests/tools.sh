@@ -89,7 +89,7 @@ unpack_debian_packages() (
     for schema in usr/share/zabbix-server-pgsql/*.sql.gz usr/share/doc/osmosis/examples/pgsnapshot_schema_0.6.sql; do
         [ ! -e "$schema" ] || install -D -m 644 -t "$tools/schemas" "$schema"
     done
-    for program in usr/bin/promtool usr/bin/prometheus-alertmanager usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
+    for program in usr/bin/prometheus usr/bin/promtool usr/bin/prometheus-alertmanager usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
         [ ! -e "$program" ] || install "$program" "$tools"
     done
     # Debian's Alertmanager does not start without its templates at this path.
@@ -125,7 +125,7 @@ has /usr/bin/redis-check-rdb || installed="$installed redis-tools"
 [ -e /usr/lib/python3/dist-packages/pymysql ] || installed="$installed python3-pymysql"
 [ -e /usr/lib/python3/dist-packages/redis ] || installed="$installed python3-redis"
 # These packages are only unpacked, because installing them would enable their services.
-has promtool || unpacked="$unpacked prometheus"
+{ has prometheus && has promtool; } || unpacked="$unpacked prometheus"
 has prometheus-blackbox-exporter || unpacked="$unpacked prometheus-blackbox-exporter"
 has prometheus-alertmanager || unpacked="$unpacked prometheus-alertmanager"
 has etcd || unpacked="$unpacked etcd-server"

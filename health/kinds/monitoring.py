@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from govcloud.parallel import Unknown
 from govcloud.text import Text, make_printable
-from health.findings import HealthFinding, failed, known_or_none, probe_failure
+from health.findings import HealthFinding, failed, known_or_none, probe_failure, warning
 from health.probes.exporter import parse_samples
 from health.probes.http_client import ProbeClient
 from health.readings import Readings
@@ -26,6 +26,8 @@ HEARTBEAT = "Heartbeat"
 MAX_LOG_AGE_S = 900
 """Maximum age of a host's latest log entry. Even an idle host logs every five minutes."""
 MAX_HEARTBEAT_AGE_S = 120
+SENT_UNTIL = "prometheus_remote_storage_queue_highest_sent_timestamp_seconds"
+FAILED_SAMPLES = "prometheus_remote_storage_samples_failed_total"
 Labels = Mapping[str, str]
 TEST_ALERT_ANNOTATIONS = {
     "summary": "A test by govcloud deploy",
@@ -132,6 +134,14 @@ def _check_receivers(view: MonitoringView) -> Iterator[HealthFinding]:
         yield failed(name, f"alerts are not being delivered: see {command}", f"告警无法送达：请查看 {command}")
 
 
+def _check_remote_write(view: MonitoringView) -> Iterator[HealthFinding]:
+    alerts = (alert for reading in view.alerts.values() for alert in known_or_none(reading) or ())
+    failing = {(one["instance"], one["remote_name"]) for one in alerts if one["alertname"] == "RemoteWriteFailing"}
+    for host, name in sorted(failing):
+        command = "journalctl -u prometheus"
+        yield warning(host, f"its metrics do not reach {name}: see {command}", f"指标无法送达 {name}：请查看 {command}")
+
+
 def _check_log_shipping(view: MonitoringView) -> Iterator[HealthFinding]:
     alerts = (alert for reading in view.alerts.values() for alert in known_or_none(reading) or ())
     for host in sorted({alert["instance"] for alert in alerts if alert["alertname"] == "LogsMissing"}):
@@ -218,6 +228,37 @@ class _ReceiverTest:
         raise SmokeTestFailed(f"it has not accepted a test alert{reason}", f"未接收测试告警{reason}")
 
 
+def _list_remote_write_tests(tools: SmokeTestContext) -> Iterator[SmokeTest]:
+    for host in tools.fleet.running(Component.MONITORING):
+        for name in host.monitoring.remote_write:
+            yield SmokeTest("V39", host.service, f"{host.name} -> {name}", _RemoteWriteTest(tools.web, host, name))
+
+
+@dataclass
+class _RemoteWriteTest:
+    """A smoke test that a destination accepts metrics. The test runner calls it repeatedly.
+
+    It passes if newer samples were sent since the previous call, and none failed. Later versions of Prometheus count
+    refused samples as sent, so neither figure is enough alone.
+    """
+
+    web: ProbeClient
+    server: Host
+    name: str
+    previous: tuple[float, float] | None = None
+
+    def __call__(self) -> Text:
+        text = self.web.get(f"https://{self.server.address}:{PROMETHEUS}/metrics").require_ok().body.decode()
+        samples = parse_samples(text, f"{SENT_UNTIL}|{FAILED_SAMPLES}")
+        own = {name: value for name, labels, value in samples if labels.get("remote_name") == self.name}
+        sent, failures = own.get(SENT_UNTIL, 0), own.get(FAILED_SAMPLES, 0)
+        previous, self.previous = self.previous, (sent, failures)
+        if previous and sent > previous[0] and failures == previous[1]:
+            return Text("it accepts metrics", "可接收指标")
+        command = "journalctl -u prometheus"
+        raise SmokeTestFailed(f"it has not accepted metrics: see {command}", f"未接收指标：请查看 {command}")
+
+
 RULES = (
     HealthRule(
         "S81", Text("Every Prometheus evaluates its rules.", "每个 Prometheus 都在评估规则。"), _check_rule_evaluation
@@ -225,6 +266,11 @@ RULES = (
     HealthRule("S82", Text("Every Alertmanager gets alerts.", "每个 Alertmanager 都能收到告警。"), _check_heartbeat),
     HealthRule("S83", Text("Every receiver accepts alerts.", "每个接收方都可接收告警。"), _check_receivers),
     HealthRule("S84", Text("Logs arrive from every host.", "每台主机的日志都已送达。"), _check_log_shipping),
+    HealthRule(
+        "S89",
+        Text("Metrics reach each `remote_write` URL.", "指标可送达每个 `remote_write` 地址。"),
+        _check_remote_write,
+    ),
 )
 SMOKE_TESTS = (
     HealthRule(
@@ -238,5 +284,10 @@ SMOKE_TESTS = (
         _list_log_tests,
     ),
     HealthRule("V33", Text("An alert reaches each receiver.", "告警可送达每个接收方。"), _list_receiver_tests),
+    HealthRule(
+        "V39",
+        Text("Each `remote_write` URL accepts metrics.", "每个 `remote_write` 地址都可接收指标。"),
+        _list_remote_write_tests,
+    ),
 )
 KIND = ServiceChecks((RuleGroup(list_monitoring_views, RULES),), SMOKE_TESTS, _list_probes)

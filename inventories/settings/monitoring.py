@@ -31,8 +31,10 @@ DnsNames = list[dict[str, Any]]
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     names = {service: list(_list_dns_names(registry, service)) for service in registry.cloud.of_kind("dns")}
     flows = {flow.name: flow.max_lag_s for flow in list_data_flows(registry.cloud)}
+    destinations = {name: one.model_dump() for name, one in registry.service(host).remote_write.items()}
     return {
         **({"monitoring_flows": flows} if flows else {}),
+        **({"monitoring_remote_write": destinations} if destinations else {}),
         "monitoring_address": host.address,
         "monitoring_cloud": registry.cloud.name,
         "monitoring_departments": {one.name: one.department for one in registry.hosts},

@@ -20,6 +20,7 @@ def store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captur
     path = write_template(tmp_path / "town")[0]
     receivers = (
         "kind: monitoring\n    receivers: {duty: {kind: dingtalk}, boss: {kind: wecom, departments: [health]}}\n"
+        "    remote_write: {ops: {url: 'https://10.250.0.9/w', auth: bearer}, open: {url: 'http://10.250.0.9/w'}}\n"
     )
     path.write_text(path.read_text(encoding="utf-8").replace("kind: monitoring\n", receivers), encoding="utf-8")
 
@@ -45,6 +46,14 @@ def test_secret_saved_by_notepad_reaches_the_role_and_is_redacted(store, tmp_pat
     assert all(is_application_secret(name) for name, value in secrets.passwords.items() if URL in value)
 
 
+def test_token_for_remote_write_reaches_the_role(store, tmp_path: Path) -> None:
+    assert store("ops", f"{KEY}\n")["hosts"] == ["monitor-west-1", "monitor-remote-1"]
+
+    deployed = open_cloud(tmp_path / "town/town.yaml", print)
+    variables = secret_variables(deployed.registry, load_credentials(deployed))
+    assert variables["receiver_secrets"]["ops"] == {"__ansible_unsafe": KEY}
+
+
 @pytest.mark.parametrize(
     ("name", "text", "code"),
     [
@@ -53,6 +62,8 @@ def test_secret_saved_by_notepad_reaches_the_role_and_is_redacted(store, tmp_pat
         ("duty", "https://user:0f3a9c1e@robots.example/", "receiver-secret-invalid"),
         ("duty", "https://robots.example:0f3a9c1e/", "receiver-secret-invalid"),
         ("boss", f"{URL}\n{KEY}", "receiver-secret-invalid"),
+        ("open", KEY, "receiver-unknown"),
+        ("ops", f"{KEY}\n{KEY}", "receiver-secret-invalid"),
         ("boss", "", "receiver-secret-invalid"),
     ],
 )

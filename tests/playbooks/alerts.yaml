@@ -230,6 +230,10 @@ WebhookFailing:
   govcloud_receiver_attempted_timestamp_seconds{instance="a",receiver="duty"}: 5
   govcloud_receiver_accepted_timestamp_seconds{instance="a",receiver="duty"}: 0
   govcloud_receiver_accepted_timestamp_seconds{instance="b",receiver="duty"}: [9, 4]
+RemoteWriteFailing:
+  prometheus_remote_storage_samples_failed_total{job="prometheus"}: 7
+  prometheus_remote_storage_shards{job="prometheus"}: 1
+  prometheus_remote_storage_queue_highest_sent_timestamp_seconds{job="prometheus"}: [0+30, 30]
 LogsMissing:
   up{job="node",instance="a"}: 1
   up{job="prometheus"}: 1

@@ -5,10 +5,10 @@ from itertools import takewhile
 
 from govcloud.text import Text
 from topology.derived.service_kind import HOSTS, MANAGEMENT, SERVICE, KindIngressRule, ServiceKindSpec
-from topology.diagnostics.rules import Problem, TopologyCheck, ValidationRule
+from topology.diagnostics.rules import Path, Problem, TopologyCheck, ValidationRule
 from topology.kind_names import MANAGED_APPLICATION
 from topology.model import Cloud, Service
-from topology.model.receivers import Receiver
+from topology.model.receivers import Receiver, RemoteWrite
 from topology.review.context import ReviewContext, note_rule
 
 PROMETHEUS, ALERTMANAGER, GOSSIP, LOGS, NODE = 9090, 9093, 9094, 2514, 9100
@@ -47,14 +47,19 @@ def is_alerting(service: Service, severity: str = "critical") -> bool:
 def _find_receiver_problems(cloud: Cloud) -> Iterator[Problem]:
     taken = {WEBHOOK}
     for service, declared in cloud.declared_services.items():
+        for key in ("receivers", "remote_write"):
+            for name in getattr(declared, key):
+                if name in taken:
+                    message = Text(
+                        "another receiver, or the key `webhook`, has this name", "该名称已被其他接收方或 `webhook` 占用"
+                    )
+                    fix = Text("choose another name", "请改用其他名称")
+                    yield Problem(("services", service, key, name), message, fix)
+                taken.add(name)
+        for name, destination in declared.remote_write.items():
+            yield from _find_login_problems(("services", service, "remote_write", name), destination)
         for name, one in declared.receivers.items():
             path = ("services", service, "receivers", name)
-            if name in taken:
-                message = Text(
-                    "another receiver, or the key `webhook`, has this name", "该名称已被其他接收方或 `webhook` 占用"
-                )
-                yield Problem(path, message, Text("choose another name", "请改用其他名称"))
-            taken.add(name)
             if (one.kind == "email") != bool(one.mail):
                 message = Text(
                     "`mail` belongs to the kind email, and only to it", "email 类型必须设置 `mail`，其他类型不能设置"
@@ -67,6 +72,17 @@ def _find_receiver_problems(cloud: Cloud) -> Iterator[Problem]:
                     message,
                     Text("use TLS, or `login: false`", "请使用 TLS，或设置 `login: false`"),
                 )
+
+
+def _find_login_problems(path: Path, destination: RemoteWrite) -> Iterator[Problem]:
+    if (destination.auth == "basic") != bool(destination.user):
+        message = Text(
+            "`user` belongs to `auth: basic`, and only to it", "`auth: basic` 必须设置 `user`，其他方式不能设置"
+        )
+        yield Problem(path, message, Text("correct `auth` or `user`", "请更正 `auth` 或 `user`"))
+    elif destination.auth != "none" and not destination.url.startswith("https:"):
+        message = Text("the password or token would be sent unencrypted", "密码或令牌将以明文发送")
+        yield Problem((*path, "url"), message, Text("use https, or `auth: none`", "请使用 https，或设置 `auth: none`"))
 
 
 def _find_webhook_problems(context: ReviewContext) -> Iterator[Problem]:
@@ -91,7 +107,7 @@ KIND = ServiceKindSpec(
     ),
     ingress_at=_list_scrape_ingress,
     is_etcd_client=True,
-    keys=("receivers",),
+    keys=("receivers", "remote_write"),
     checks=(
         TopologyCheck(
             ValidationRule(

@@ -243,6 +243,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "receivers": Text(
             "Those to whom a monitoring service sends alerts, by name.", "监控服务的告警接收方，按名称列出。"
         ),
+        "remote_write": Text(
+            "The existing Prometheus servers to which a monitoring service sends its metrics, by name.",
+            "监控服务将指标发往的已有 Prometheus，按名称列出。",
+        ),
         "connections": Text(
             "Client connections that a database server accepts; 10 more are reserved for administration.",
             "每台数据库服务器接受的客户端连接数；另有 10 个保留用于管理。",

@@ -1,4 +1,4 @@
-"""English and Chinese descriptions of the receivers of alerts."""
+"""English and Chinese descriptions of the receivers of alerts and metrics."""
 
 from govcloud.text import Text
 
@@ -8,6 +8,10 @@ RECEIVER_OBJECT_DESCRIPTIONS: dict[str, Text] = {
         "告警的接收方；其 URL 或密码用 `govcloud secrets receiver` 保存。",
     ),
     "Mail": Text("The mail server and the addresses of an e-mail receiver.", "邮件接收方的邮件服务器和地址。"),
+    "RemoteWrite": Text(
+        "A destination of metrics. `govcloud secrets receiver` stores its password or token.",
+        "指标的接收方；其密码或令牌用 `govcloud secrets receiver` 保存。",
+    ),
 }
 
 RECEIVER_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
@@ -31,5 +35,10 @@ RECEIVER_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         "port": Text("The server's port.", "服务器端口。"),
         "tls": Text("TLS from the start, after STARTTLS, or none.", "连接即使用 TLS、通过 STARTTLS 启用，或不加密。"),
         "login": Text("Whether the sender logs in; this needs TLS.", "发件时是否登录；登录须使用 TLS。"),
+    },
+    "RemoteWrite": {
+        "url": Text("Its remote write URL, without a login or query.", "其远程写入 URL，不含登录信息和查询参数。"),
+        "auth": Text("No login, a user and password, or a token.", "不登录、使用用户名和密码，或使用令牌。"),
+        "user": Text("The user, for `auth: basic`.", "`auth: basic` 的用户名。"),
     },
 }

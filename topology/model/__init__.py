@@ -21,7 +21,15 @@ from topology.model.data_flows import DataFlow, Wave
 from topology.model.flows import ExternalSystem, NetworkFlow
 from topology.model.oversight import Accepted, AcceptedDrift, Drill, Duties, Party, Rules, Supervisor
 from topology.model.rehearsals import Rehearsals
-from topology.model.releases import DEFAULT, DEFAULT_ARCHITECTURE, DEFAULT_IMAGE, RELEASES, Architecture, Platform, Suite
+from topology.model.releases import (
+    DEFAULT,
+    DEFAULT_ARCHITECTURE,
+    DEFAULT_IMAGE,
+    RELEASES,
+    Architecture,
+    Platform,
+    Suite,
+)
 from topology.model.renames import (
     CurrentNames,
     collect_current_names,

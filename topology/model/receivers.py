@@ -1,10 +1,10 @@
-"""Where a monitoring service sends its alerts."""
+"""Where a monitoring service sends its alerts and metrics."""
 
 from typing import Annotated, Literal
 
 from pydantic import Field, StringConstraints
 
-from topology.model.values import Name, Port, Strict, TimeServer
+from topology.model.values import Name, Port, Strict, TimeServer, Webhook
 
 Mailbox = Annotated[
     str,
@@ -32,3 +32,13 @@ class Receiver(Strict):
     departments: tuple[Name, ...] = ()
     language: Literal["zh", "en"] = "zh"
     mail: Mail | None = None
+
+
+class RemoteWrite(Strict):
+    """An existing Prometheus, or a compatible store, that gets all metrics. Its password or token is a secret."""
+
+    url: Webhook
+    auth: Literal["none", "basic", "bearer"] = "none"
+    user: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9._@-]{1,64}$"), Field(examples=["govcloud"])] | None = (
+        None
+    )

@@ -8,9 +8,9 @@ from pydantic import Field
 from topology.kind_names import DECLARABLE_KIND_NAMES
 from topology.model.applications import Application
 from topology.model.mysql import MysqlSettings
-from topology.model.receivers import Receiver
-from topology.model.releases import DEFAULT_IMAGE
+from topology.model.receivers import Receiver, RemoteWrite
 from topology.model.rehearsals import DrillConsent
+from topology.model.releases import DEFAULT_IMAGE
 from topology.model.values import (
     Count,
     Duration,
@@ -89,6 +89,7 @@ class Service(Strict):
     openings: tuple[Opening, ...] = ()
     webhook: Webhook | None = None
     receivers: Mapping[Name, Receiver] = {}
+    remote_write: Mapping[Name, RemoteWrite] = {}
     connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190
     parameters: Mapping[ParameterName, ParameterValue] = {}
     pooler: Literal["none", "transaction", "session"] = "none"

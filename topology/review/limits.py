@@ -87,6 +87,7 @@ def _find_unresolvable_names(context: ReviewContext) -> Iterator[Problem]:
         local = [one for one in cloud.declared_services.values() if one.placement.get(name)]
         hosts = [*site.time_servers, *(urlsplit(one.webhook).hostname or "" for one in local if one.webhook)]
         hosts += (one.mail.server for service in local for one in service.receivers.values() if one.mail)
+        hosts += (urlsplit(one.url).hostname or "" for service in local for one in service.remote_write.values())
         outside = [host for host in hosts if "." in host.strip("0123456789.") and not host.endswith(".internal")]
         if outside and not site.dns_servers:
             message = Text(
@@ -159,8 +160,8 @@ LIMIT_REVIEWS = (
     ),
     note_rule(
         "T579",
-        "Hosts can resolve the names of their time servers, webhook and mail servers.",
-        "主机须能解析其时间服务器、webhook 和邮件服务器的域名。",
+        "Hosts can resolve the names of their time servers, webhook, mail servers and `remote_write` URLs.",
+        "主机须能解析其时间服务器、webhook、邮件服务器和 `remote_write` 的域名。",
         _find_unresolvable_names,
     ),
     warning_rule("T611", "Every image file exists and is readable.", "镜像文件须存在且可读。", _find_missing_images),

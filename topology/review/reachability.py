@@ -12,6 +12,7 @@ from topology.review.context import ReviewContext, warning_rule
 from topology.review.hosts import is_internet_host, is_loopback_host
 
 _URL_HOST = re.compile(r"\b(?:https?|ftp|git)://(?:[^\s/]{1,200}@)?([A-Za-z0-9.-]{1,253})")
+_PROMETHEUS_FIX = Text("name a Prometheus in the government network", "请填写政务网内的 Prometheus")
 _BUNDLE_FIX = Text(
     "install software through `program.packages` or `program.artifacts`, and reach other services through a relay "
     "in the government network",
@@ -52,6 +53,9 @@ def _find_public_webhooks(context: ReviewContext) -> Iterator[Problem]:
     for name, service in context.cloud.declared_services.items():
         if host := urlsplit(service.webhook or "").hostname:
             yield from _report_unreachable(context.cloud, host, ("services", name, "webhook"), fix)
+        for key, destination in service.remote_write.items():
+            host, path = urlsplit(destination.url).hostname or "", ("services", name, "remote_write", key, "url")
+            yield from _report_unreachable(context.cloud, host, path, _PROMETHEUS_FIX)
 
 
 def _find_internet_url(cloud: Cloud, text: str) -> str | None:
@@ -73,8 +77,8 @@ REACHABILITY_REVIEWS = (
     ),
     warning_rule(
         "T852",
-        "A webhook is reachable without the internet; otherwise no alert is delivered.",
-        "webhook 须不经互联网即可访问；否则告警无法送达。",
+        "A webhook or `remote_write` URL is reachable without the internet; otherwise nothing is delivered.",
+        "webhook 和 `remote_write` 的 URL 须不经互联网即可访问；否则无法送达。",
         _find_public_webhooks,
     ),
     warning_rule(

@@ -37,6 +37,12 @@ SENT = (
         ((HEARTBEAT,), False, ["S82 fail b"], 0),
         ((HEARTBEAT, {"alertname": "WebhookFailing", "receiver": "duty"}), True, ["S83 fail duty"], 1),
         ((HEARTBEAT, {"alertname": "LogsMissing", "instance": "db"}), True, ["S84 fail db"], 1),
+        (
+            (HEARTBEAT, {"alertname": "RemoteWriteFailing", "instance": "a", "remote_name": "x"}),
+            True,
+            ["S89 warning a"],
+            1,
+        ),
     ],
 )
 def test_rules_report_faults_of_monitoring_itself(

@@ -1246,6 +1246,24 @@ groups:
             alerts. See docs/how-to/monitoring.md#receivers
           action_zh: "查看 `journalctl -u govcloud-alert-relay`，修复接收端或其路由。在此之前，请通过 `govcloud status` 查看告警。参见 docs/how-to/monitoring.md#receivers"
           runbook_url: docs/reference/alerts.md#webhookfailing
+      - alert: RemoteWriteFailing
+        # Prometheus drops the samples that a destination refuses, and repeats those that it could not deliver.
+        # The time of the newest delivered sample is absent until the first delivery.
+        expr: >-
+          count by (service, instance, remote_name) (
+          increase(prometheus_remote_storage_samples_failed_total{job="prometheus"}[2m]) > 0
+          or prometheus_remote_storage_shards{job="prometheus"}
+          unless time() - prometheus_remote_storage_queue_highest_sent_timestamp_seconds < 120)
+        for: 3m
+        labels: {rule: S89, severity: warning}
+        annotations:
+          summary: "The metrics of {{ $labels.instance }} do not reach {{ $labels.remote_name }}"
+          summary_zh: "{{ $labels.instance }} 的指标无法送达 {{ $labels.remote_name }}"
+          action: >-
+            Read `journalctl -u prometheus` on that server, and repair the destination, its route or its secret.
+            See docs/how-to/monitoring.md#sending-metrics-to-your-prometheus
+          action_zh: "在该服务器上查看 `journalctl -u prometheus`，修复接收端、其路由或密钥。参见 docs/how-to/monitoring.md#sending-metrics-to-your-prometheus"
+          runbook_url: docs/reference/alerts.md#remotewritefailing
       - alert: LogsMissing
         expr: >-
           up{job="node"} == 1 unless on (instance) label_replace(

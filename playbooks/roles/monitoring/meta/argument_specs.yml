@@ -7,6 +7,7 @@ argument_specs:
       monitoring_cloud: {type: str, required: true, description: The name of the cloud.}
       monitoring_peers: {type: list, elements: dict, required: true, description: All servers of this service.}
       monitoring_receivers: {type: dict, required: true, description: The receivers of alerts by name.}
+      monitoring_remote_write: {type: dict, default: {}, description: The outside servers that get all metrics by name.}
       monitoring_owners: {type: dict, required: true, description: The services and applications of each department that has a receiver.}
       monitoring_relay_port: {type: int, default: 9095, description: The loopback port of the program that delivers alerts.}
       receiver_secrets: {type: dict, required: true, no_log: true, description: The URL or password of each receiver.}

@@ -15,6 +15,8 @@ monitoring_files:
     content: "{{ lookup('govcloud_template', 'links.yml.j2') }}"
     check: [promtool, check, rules, "%s"]
   - path: /etc/prometheus/prometheus.yml
+    group: prometheus
+    mode: "{{ '0640' if monitoring_remote_write else '0644' }}"
     content: "{{ lookup('govcloud_template', 'prometheus.yml.j2') }}"
     check: [promtool, check, config, "%s"]
   - path: /etc/prometheus/alertmanager/alertmanager.yml
