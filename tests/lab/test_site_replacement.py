@@ -39,10 +39,13 @@ MAX_PAUSE_S = 90
 
 
 def add_applications(city: DeployedCity) -> None:
-    """Give every kind of data a user, and the site that will be lost the only repository."""
+    """Give every kind of data a user, and the site that will be lost the only repository. Hosts run Debian 13."""
     shutil.copytree(Path(__file__).with_name("ticker") / "files", city.folder / "ticker")
     with city.edit() as data:
+        data["images"] = {"debian-13": {"file": "images/debian-13.yaml", "release": "trixie"}}
+        data["default_image"] = "debian-13"
         data["services"]["packages"]["placement"] = {"north": 1}
+        data["services"]["monitor"] = {"kind": "monitoring", "department": "operator", "placement": {DR: 1}}
         applications = data["departments"]["petitions"]["applications"]
         applications["archive"]["needs"] |= {"pg": {"database": "records"}, "docs": {"bucket": "files", "size_gb": 1}}
         applications["ticker"] = {
