@@ -21,6 +21,7 @@ class Component(Enum):
     APP = "app_database"
     APPLICATION = "application_name"
     """A department's managed application, with its agent."""
+    AUDIT_AGENT = "audit_engine"
     BACKUP = "backup_address"
     """The backup role. It installs pgBackRest only on hosts that archive WAL or hold a repository."""
     BACKUP_REPOSITORY = "backup_stanzas"

@@ -92,6 +92,7 @@ unpack_debian_packages() (
     for program in usr/bin/promtool usr/bin/prometheus-alertmanager usr/bin/prometheus-blackbox-exporter usr/bin/etcd usr/bin/pgbackrest usr/sbin/pgbouncer; do
         [ ! -e "$program" ] || install "$program" "$tools"
     done
+    [ ! -e usr/sbin/rsyslogd ] || install -D -t "$tools/rsyslog" usr/sbin/rsyslogd usr/lib/*/rsyslog/*.so
     # Debian's Alertmanager does not start without its templates at this path.
     templates=usr/share/prometheus/alertmanager
     [ ! -e $templates ] || install -D -m 644 -t /$templates $templates/*.tmpl
@@ -111,6 +112,10 @@ has xz || installed="$installed xz-utils"
 has mkfs.xfs || installed="$installed xfsprogs"
 has initdb /usr/lib/postgresql/*/bin/initdb || installed="$installed postgresql"
 ls /usr/share/postgresql/*/extension/postgis.control >/dev/null 2>&1 || installed="$installed postgresql-postgis"
+# Without a server, this leaves a pattern, which apt resolves to the release's version.
+for version in /usr/lib/postgresql/*; do
+    [ -e "$version/lib/pgaudit.so" ] || installed="$installed postgresql-${version##*/}-pgaudit"
+done
 has chromium-headless-shell chromium chromium-browser google-chrome chrome || installed="$installed chromium-headless-shell"
 has sysbench || installed="$installed sysbench"
 has shellcheck || installed="$installed shellcheck"
@@ -131,6 +136,7 @@ has prometheus-alertmanager || unpacked="$unpacked prometheus-alertmanager"
 has etcd || unpacked="$unpacked etcd-server"
 has pgbackrest || unpacked="$unpacked pgbackrest"
 has pgbouncer || { unpacked="$unpacked pgbouncer" installed="$installed libevent-2.1-7 libc-ares2"; }
+[ -e "$tools/rsyslog/rsyslogd" ] || { unpacked="$unpacked rsyslog rsyslog-relp" installed="$installed libestr0 libfastjson4 librelp0"; }
 # The schemas of these applications test migrations.
 [ -e "$tools/schemas/schema.sql.gz" ] || unpacked="$unpacked zabbix-server-pgsql"
 [ -e "$tools/schemas/pgsnapshot_schema_0.6.sql" ] || unpacked="$unpacked osmosis"

@@ -9,6 +9,7 @@ from inventories.dependencies import list_dependents
 from inventories.endpoints import list_instances
 from inventories.hosts import HostRegistry, PlannedHost
 from inventories.settings.app import HEALTH_PATH, HEALTH_PORT
+from inventories.settings.audit import list_trails
 from inventories.settings.disk import DataDirectory
 from inventories.settings.engines import DATABASE_SETTINGS
 from inventories.settings.monitoring_targets import Targets, build_probe_target, build_scrape_target, list_etcd_targets
@@ -36,6 +37,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "monitoring_address": host.address,
         "monitoring_cloud": registry.cloud.name,
         "monitoring_departments": {one.name: one.department for one in registry.hosts},
+        "monitoring_audit_trails": list_trails(registry, DATABASE_SETTINGS),
         "monitoring_volume_gb": registry.service(host).volume_gb,
         "monitoring_peers": [peer.peer for peer in registry.of_service(host.service)],
         **_describe_receivers(registry.cloud, registry.service(host)),

@@ -6,6 +6,7 @@ from inventories.application_secrets import PROBE_SECRET_NAME
 from inventories.dependencies import find_dependency
 from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
+from inventories.settings import audit
 from inventories.settings.disk import DataDirectory
 from inventories.settings.monitoring_targets import Targets
 from inventories.settings.object_store import BACKUP_BUCKET, access_key, name_backup_account
@@ -29,11 +30,13 @@ FIXED_MEMORY_MIB = 1280
 def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     cloud, name = registry.cloud, host.service
     proxy = next((one for one in cloud.of_kind("dns") if name in list_proxied_databases(cloud, one)), None)
+    databases = _list_databases(registry, name)
     return {
         "mysql_members": [member.peer for member in _list_members(registry, name)],
         "mysql_packages": [one.sha256 for one in mysql.list_downloads(cloud, name)],
         "mysql_libaio": RELEASES[cloud.get_platform(name).suite].libaio,
-        "mysql_databases": _list_databases(registry, name),
+        "mysql_databases": databases,
+        **audit.variables(registry, host, {one["user"]: one["name"] for one in databases}),
         "mysql_needs_second_site": needs_second_site(cloud, name),
         "mysql_options": _derive_options(registry, name),
         "mysql_backup": _describe_backup(registry, host),

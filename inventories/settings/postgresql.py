@@ -11,7 +11,7 @@ from inventories.clusters import etcd_members, patroni_scope, sql_identifier, st
 from inventories.dependencies import list_dependents, require_dependency
 from inventories.endpoints import describe_database
 from inventories.hosts import MIB_PER_GIB, HostRegistry, PlannedHost
-from inventories.settings import backup, data_flows, etcd
+from inventories.settings import audit, backup, data_flows, etcd
 from inventories.settings.disk import DataDirectory
 from inventories.settings.monitoring_targets import Targets, build_probe_target, build_scrape_target, list_etcd_targets
 from topology.derived.applications import AGENT_CONNECTIONS, PROBE_DATABASE, ResolvedNeed
@@ -40,6 +40,7 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
     _require_active_host(registry, host.service)
     standby = registry.role(host) is SiteRole.DR
     active, remote = _active_hosts(registry, host.service), _dr_hosts(registry, host.service)
+    databases = list_databases(registry, host.service)
     return {
         **_local_etcd_variables(registry, host),
         "patroni_scope": patroni_scope(registry, host),
@@ -53,7 +54,8 @@ def variables(registry: HostRegistry, host: PlannedHost) -> dict[str, Any]:
         "patroni_others": [other.peer for other in (active if standby else remote)],
         **({"patroni_shared_etcd": True} if not remote and _can_etcd_be_forced(registry, host.service) else {}),
         "patroni_clients": list(_list_client_networks(registry, host)),
-        "patroni_databases": list_databases(registry, host.service),
+        "patroni_databases": databases,
+        **audit.variables(registry, host, {one["owner"]: one["name"] for one in databases}),
         **_probe_variables(registry, host.service),
         **({"patroni_packages": packages} if (packages := list_service_packages(registry.cloud, host.service)) else {}),
         **_derive_capacity(registry, host),

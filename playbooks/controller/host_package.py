@@ -21,6 +21,9 @@ SYSTEM, PATRONI, SWIFT = "/usr/bin/python3", f"{PATRONI_VENV}/bin/python", OBJEC
 PROGRAMS = {
     "alert_relay.py": (SYSTEM, "monitoring.alert_relay"),
     "archive_sender.py": (SYSTEM, "backup.archive_sender"),
+    "audit_mysql.py": (SYSTEM, "audit.mysql"),
+    "audit_postgresql.py": (SYSTEM, "audit.postgresql"),
+    "audit_store.py": (SYSTEM, "monitoring.audit_store"),
     "backup_budget.py": (SYSTEM, "backup.backup_budget"),
     "backup_report.py": (SYSTEM, "backup.backup_report"),
     "backup_run.py": (SYSTEM, "backup.backup_run"),

@@ -139,8 +139,9 @@ def read_text(path: str | Path) -> str:
 
 
 def read_log(unit: str, lines: int = 1) -> list[str]:
-    """Return the last lines that a unit's own processes logged since the boot."""
-    return run("journalctl", "-bq", "-o", "cat", f"-n{lines}", f"_SYSTEMD_UNIT={unit}").splitlines()
+    """Return the last lines that a unit's own processes logged since the boot, or the audit agent for them."""
+    matches = (f"_SYSTEMD_UNIT={unit}", "+", f"OBJECT_SYSTEMD_UNIT={unit}", "_UID=0")
+    return run("journalctl", "-bq", "-o", "cat", f"-n{lines}", *matches).splitlines()
 
 
 def read_last_line(unit: str) -> str:

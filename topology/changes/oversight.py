@@ -93,6 +93,9 @@ def _find_weaker_monitoring(name: str, old: Service, new: Service) -> Iterator[H
     elif old.webhook and new.webhook and old.webhook.startswith("https:") and new.webhook.startswith("http:"):
         message = Text(f"the alerts of {name} are sent unencrypted", f"{name} 的告警将以明文发送")
         yield Harm(WEAKER_MONITORING, ("services", name, "webhook"), message)
+    if old.audit and not new.audit:
+        message = Text(f"the audit trail of {name} is turned off", f"{name} 的审计记录将被关闭")
+        yield Harm(WEAKER_MONITORING, ("services", name, "audit"), message)
     for key in AUDIT_PARAMETERS:
         was, now = (service.parameters.get(key, "").lower() in _TRUE_VALUES for service in (old, new))
         if was and not now:

@@ -250,7 +250,7 @@ KIND = ServiceKindSpec(
     ),
     ingress_of=_list_ingress,
     ingress_at=_list_backup_ingress,
-    keys=("connections", "mysql"),
+    keys=("audit", "connections", "mysql"),
     downloads=list_downloads,
     find_lab_only=_find_unmaintained_build,
     name_account=name_account,

@@ -204,7 +204,7 @@ KIND = ServiceKindSpec(
         KindIngressRule("tcp", 2379, MANAGEMENT, "status, and plans that promote"),
     ),
     ingress_of=_list_ingress,
-    keys=("connections", "parameters", "pooler"),
+    keys=("audit", "connections", "parameters", "pooler"),
     keeps_data=True,
     replicates_data=True,
     is_database=True,

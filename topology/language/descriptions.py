@@ -249,6 +249,10 @@ KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The pool mode of a PgBouncer in front of the primary, served on a separate proxy port.",
             "主库前 PgBouncer 的连接池模式，使用单独的代理端口。",
         ),
+        "audit": Text(
+            "Whether a database records logins, privilege changes and schema changes. A change restarts PostgreSQL.",
+            "数据库是否记录登录、权限变更与结构变更。修改后 PostgreSQL 将重启。",
+        ),
         "mysql": Text("The settings of a mysql service.", "mysql 服务的设置。"),
         "ttl": Text("How long clients may cache a DNS answer.", "客户端可缓存 DNS 应答的时间。"),
         "zone": Text("The network zone of its servers, one of `zones`.", "服务器所在的网络区，取自 `zones`。"),

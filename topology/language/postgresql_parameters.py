@@ -102,6 +102,11 @@ def _find_unsafe_values(cloud: Cloud) -> Iterator[Problem]:
                 f"请写不小于 {MIN_SLOW_QUERY_MS}ms 的值，或写 -1 关闭；日志中的语句可能含有行内容",
             )
             yield Problem(path, message, fix)
+        elif (
+            name == "log_connections" and value.lower() in {"off", "false", "no", "0"} and cloud.services[path[1]].audit
+        ):
+            fix = Text("remove it, or write `audit: false`", "请删除该参数，或写 `audit: false`")
+            yield Problem(path, message, fix)
         elif name in CLUSTER_WIDE and not (value.isdigit() and int(value) >= CLUSTER_WIDE[name]):
             least = CLUSTER_WIDE[name]
             yield Problem(

@@ -91,6 +91,7 @@ class Service(Strict):
     connections: Annotated[int, Field(ge=20, le=10_000, strict=True)] = 190
     parameters: Mapping[ParameterName, ParameterValue] = {}
     pooler: Literal["none", "transaction", "session"] = "none"
+    audit: Annotated[bool, Field(strict=True)] = True
     mysql: MysqlSettings | None = None
     drills: DrillConsent | None = None
     title: Titles = Titles()

@@ -77,7 +77,7 @@ def test_programs_of_the_system_interpreter_need_no_library():
     for name, (interpreter, module) in PROGRAMS.items():
         texts = (files[one.replace(".", "/") + ".py"] for one in list_needed_modules(f"{PACKAGE}.{module}"))
         libraries = {one.split(".")[0] for text in texts for one in list_imports(text)} - sys.stdlib_module_names
-        allowed = {"playbooks", *DEBIAN_LIBRARIES.get(module.split(".")[0], ())}
+        allowed = {"playbooks", *DEBIAN_LIBRARIES.get(module.removeprefix("audit.").split(".")[0], ())}
         assert not interpreter.startswith(SYSTEM) or libraries <= allowed, name
 
 

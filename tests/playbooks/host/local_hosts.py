@@ -146,12 +146,15 @@ class LocalHost:
         if completion := unit.get("ExecStartPost"):
             self.run_program(*completion.removeprefix("-").split(), user=user)
 
-    def restart_unit(self, name: str, instance: str = "") -> None:
-        """End a unit with SIGTERM, as systemd does, and start it again."""
-        nsenter = self._units[name + instance]
-        os.kill(int(Path(f"/proc/{nsenter.pid}/task/{nsenter.pid}/children").read_text()), signal.SIGTERM)
+    def stop_unit(self, name: str, number: int = signal.SIGTERM) -> None:
+        nsenter = self._units[name]
+        os.kill(int(Path(f"/proc/{nsenter.pid}/task/{nsenter.pid}/children").read_text()), number)
         nsenter.send_signal(signal.SIGCONT)
         nsenter.wait(TIMEOUT_S)
+
+    def restart_unit(self, name: str, instance: str = "") -> None:
+        """End a unit with SIGTERM, as systemd does, and start it again."""
+        self.stop_unit(name + instance)
         self.start_unit(name, instance)
 
 

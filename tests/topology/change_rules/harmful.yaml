@@ -144,6 +144,7 @@
 - {finding: T728 services.alerts.webhook, edit: {services.alerts.webhook: null, services.alerts.receivers: {a: {kind: wecom}}, services.alerts.receivers.a.departments: [platform]}}
 - {finding: T728 services.alerts.receivers, edit: {services.alerts.webhook: null, services.alerts.receivers: {a: {kind: wecom}}, services.alerts.receivers.a.severity: critical}}
 - {finding: T728 services.alerts.webhook, edit: {services.alerts.webhook: "http://pager.example/alerts"}}
+- {finding: T728 services.db.audit, edit: {services.db.audit: false}}
 - {finding: T728 services.db.parameters.log_connections, edit: {services.db.parameters: null}}
 - {finding: T729 drills.weekly, edit: {drills.weekly: null}}
 - {finding: T729 drills.weekly, edit: {drills.weekly.scenario: api-outage}}

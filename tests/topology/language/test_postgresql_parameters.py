@@ -73,6 +73,7 @@ UNSAFE = [
         ("shared_preload_libraries", "/tmp/own.so", "T373"),
         ("max_locks_per_transaction", "many", "T373"),
         ("max_worker_processes", "1", "T373"),
+        ("log_connections", "off", "T373"),
         *(("work_mem", value, "T") for value in ("1'", "{{ 7 }}", "$(id)", "1 fsync=off", "", ["1"], None)),
         ("work_mem", "4MB\n", "T"),
         ("FSYNC", "1", "T1"),

@@ -22,6 +22,11 @@
         - /etc/govcloud/mysql/settings.json
         - /etc/systemd/system/govcloud-mysql-agent.service
       govcloud-mysql-backup.timer: []
+- name: Start the audit agent
+  ansible.builtin.import_role: {name: audit}
+  when: audit_engine | length > 0
+- name: Stop the audit agent if the database is no longer audited
+  ansible.builtin.import_role: {name: audit, tasks_from: retire}
 - name: Wait for the group, and create the databases and accounts
   govcloud_run:
     job: mysql-accounts

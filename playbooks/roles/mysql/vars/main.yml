@@ -28,3 +28,5 @@ mysql_server_files:
   - {path: /etc/systemd/system/govcloud-mysql-agent.service, content: "{{ lookup('file', 'govcloud-mysql-agent.service') }}\n"}
   - {path: /etc/systemd/system/govcloud-mysql-backup.service, content: "{{ lookup('file', 'govcloud-mysql-backup.service') }}\n"}
   - {path: /etc/systemd/system/govcloud-mysql-backup.timer, content: "{{ lookup('file', 'govcloud-mysql-backup.timer') }}\n"}
+# Naming the imported role's folder makes `deploy` notice a change to it.
+mysql_audit_role: "{{ role_path ~ '/../audit' }}"

@@ -17,7 +17,7 @@
 - name: Install PostgreSQL and the tools, and grant access to the host's TLS key
   govcloud_host:
     host_package: true
-    packages: "{{ [base_release.postgresql_package, 'iputils-ping', 'pgbackrest', 'python3-venv'] + patroni_packages }}"
+    packages: "{{ [base_release.postgresql_package, 'iputils-ping', 'pgbackrest', 'python3-venv'] + patroni_packages + patroni_audit_packages }}"
     folders:
       - {path: /etc/patroni}
       - {path: /opt/govcloud}
@@ -118,6 +118,10 @@
   ansible.builtin.include_role:
     name: backup
   when: patroni_archive_command | length > 0 and not patroni_look.archiver
+
+- name: Start the audit agent before PostgreSQL logs to it
+  ansible.builtin.import_role:
+    name: audit
 
 - name: Write Patroni's settings
   govcloud_host:
@@ -256,6 +260,9 @@
         - /etc/systemd/system/govcloud-flows.service
         - /opt/govcloud/patroni/requirements.sha256
   when: patroni_flow_accounts | length > 0 or patroni_look.flows | default(false)
+
+- name: Stop the audit agent after PostgreSQL has stopped logging to it
+  ansible.builtin.import_role: {name: audit, tasks_from: retire}
 
 - name: End the sessions that may have logged in with a retired password
   govcloud_run:

@@ -96,8 +96,22 @@ patroni_standby:
   create_replica_methods: [basebackup]
 patroni_tls_client: {sslmode: verify-full, sslrootcert: /etc/govcloud/tls/ca.crt}
 # Per-node parameters, because the nodes may have different amounts of memory.
-patroni_local: "{{ patroni_look.sizing | combine(patroni_local_defaults, patroni_parameters) }}"
-patroni_trial_parameters: "{{ patroni_local | combine(patroni_cluster_parameters, {'max_connections': patroni_max_connections}) }}"
+patroni_local: "{{ patroni_look.sizing | combine(patroni_local_defaults, patroni_parameters, patroni_audit_parameters if patroni_is_audited else {}) }}"
+patroni_trial_parameters: "{{ patroni_local | combine(patroni_cluster_parameters, {'max_connections': patroni_max_connections, 'logging_collector': 'off'}) }}"
+patroni_is_audited: "{{ audit_engine | default('') | length > 0 }}"
+patroni_audit_packages: "{{ [base_release.postgresql_package ~ '-pgaudit'] if patroni_is_audited else [] }}"
+# The audit agent reads this log, erases it, and passes the ordinary messages on to the journal.
+patroni_audit_parameters:
+  shared_preload_libraries: "{{ [patroni_parameters.shared_preload_libraries | default(''), 'pgaudit'] | select | join(',') }}"
+  pgaudit.log: ddl,role
+  log_connections: "on"
+  logging_collector: "on"
+  log_destination: jsonlog
+  log_directory: /run/postgresql/audit
+  log_filename: postgresql.log
+  log_rotation_age: 0
+  log_rotation_size: 0
+  log_timezone: UTC
 # One host of each service tries new parameters: a replica, if the play reached one.
 patroni_trial_host: >-
   {% set hosts = ansible_play_hosts | map('extract', hostvars) | selectattr('govcloud_service', 'equalto', govcloud_service) -%}
@@ -180,6 +194,9 @@ patroni_pooler_unit: |
   # PgBouncer before 1.23 has no handler for it: that is no failure, and a core dump would hold passwords.
   SuccessExitStatus=SIGQUIT
   LimitCORE=0
+  {% if patroni_is_audited %}
+  StandardError=append:/run/postgresql/audit/pgbouncer.log
+  {% endif %}
 patroni_pooler_files:
   - {path: /etc/systemd/system/pgbouncer.service.d/govcloud.conf, content: "{{ patroni_pooler_unit }}"}
   # The same rules as PostgreSQL's own, which sees every pooled client as local.
@@ -208,3 +225,5 @@ patroni_flow_settings:
 patroni_flow_files:
   - {path: /etc/patroni/flows.json, owner: postgres, group: postgres, mode: "0600", content: "{{ patroni_flow_settings | to_json }}\n"}
   - {path: /etc/systemd/system/govcloud-flows.service, content: "{{ lookup('ansible.builtin.file', 'govcloud-flows.service', rstrip=false) }}"}
+# Naming the imported role's folder makes `deploy` notice a change to it.
+patroni_audit_role: "{{ role_path ~ '/../audit' }}"

@@ -1,0 +1,1 @@
+"""The audit trail of a database host: logins, privilege changes and schema changes."""

@@ -1,0 +1,3 @@
+---
+audit_engine: ""
+audit_owners: {}
