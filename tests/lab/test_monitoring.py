@@ -47,6 +47,7 @@ ABSENT_METRICS = {
     # Events that have not occurred.
     "govcloud_archive_lost_timestamp_seconds",
     "govcloud_archive_queue_oldest_timestamp_seconds",
+    *(f"govcloud_audit_{name}_timestamp_seconds" for name in ("deleted", "incomplete")),
     "govcloud_backup_expired_early_timestamp_seconds",
     "govcloud_diverged_transactions",
     "govcloud_log_deleted_timestamp_seconds",

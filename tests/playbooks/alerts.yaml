@@ -240,6 +240,18 @@ LogsNearLimit:
   govcloud_log_bytes{host="b"}: [39, 41]
 LogsDeletedEarly:
   govcloud_log_deleted_timestamp_seconds{host="a"}: [-90000, 0]
+AuditNotRecording:
+  govcloud_audit_read_timestamp_seconds: [0+15, -1000]
+AuditIncomplete:
+  govcloud_audit_incomplete_timestamp_seconds{cause="gap"}: [-4000, 0]
+AuditNotStored:
+  govcloud_audit_store_failed{cause="No space left on device"}: [0, 1]
+AuditNearLimit:
+  govcloud_audit_limit_bytes: 100
+  govcloud_audit_bytes{host="a"}: 40
+  govcloud_audit_bytes{host="a@b"}: [39, 41]
+AuditDeletedEarly:
+  govcloud_audit_deleted_timestamp_seconds{host="a@b"}: [-90000, 0]
 FsyncOff:
   govcloud_pg_fsync: [1, 0]
 ArchiveCommandChanged:

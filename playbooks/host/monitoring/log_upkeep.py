@@ -1,6 +1,7 @@
 """Expires and compresses the collected logs, and keeps them from filling the monitoring volume.
 
 Usage: log_upkeep.py LOGS DAYS METRICS DEPARTMENTS, where the last is a JSON file with each host's department.
+If LOGS is named `audit`, it holds the audit records, which have a share of their own and a folder for each database.
 """
 
 from __future__ import annotations
@@ -22,7 +23,9 @@ from playbooks.host.metrics import format_sample
 FREE_SHARE = 0.2
 """The part of the volume that stays free, for Prometheus's compactions and the logs that arrive between two runs."""
 GUARANTEED_SHARE = 0.4
-"""The part of the volume that the logs keep even if something else fills it."""
+"""The part of the volume that the logs and audit records together keep even if something else fills it."""
+AUDIT, AUDIT_SHARE = "audit", 0.2
+"""The folder of the audit records, and their part of the volume. Nothing else can take it, and they get no more."""
 DELETED = ".deleted"
 """The suffix of the empty file that marks a day's log that was deleted early."""
 DAY_S, COMPRESS_AFTER_S, COMPRESS_FOR_S = 86400, 25 * 3600, 30
@@ -75,10 +78,10 @@ def delete_early(log: LogFile) -> None:
     else:
         path.unlink()
     set_marker(marker, exists=True)
-    print(f"deleted {path} ({log.size} bytes) early, because the volume is nearly full")
+    print(f"deleted {path} ({log.size} bytes) early, because its share of the volume is full")
 
 
-def format_metrics(logs: Sequence[LogFile], limit: int) -> str:
+def format_metrics(logs: Sequence[LogFile], limit: int, prefix: str) -> str:
     sizes = Counter[str]()
     for log in logs:
         sizes[log.host] += log.size
@@ -87,8 +90,8 @@ def format_metrics(logs: Sequence[LogFile], limit: int) -> str:
         "deleted_timestamp_seconds": {log.host: log.changed_at for log in logs if log.path.endswith(DELETED)},
         "bytes": sizes,
     }
-    return format_sample("govcloud_log_limit_bytes", limit) + "".join(
-        format_sample(f"govcloud_log_{name}", int(value), host=host)
+    return format_sample(f"{prefix}_limit_bytes", limit) + "".join(
+        format_sample(f"{prefix}_{name}", int(value), host=host)
         for name, values in metrics.items()
         for host, value in values.items()
     )
@@ -102,6 +105,14 @@ def compress_logs(logs: Sequence[LogFile]) -> None:
             subprocess.run(["gzip", "--force", "--synchronous", log.path], check=True, timeout=3600)
 
 
+def compute_limit(folder: Path, used: int) -> int:
+    disk, audit = shutil.disk_usage(folder), folder.with_name(AUDIT)
+    if folder == audit:
+        return int(AUDIT_SHARE * disk.total)
+    audited = sum(log.size for log in list_logs(audit)) if audit.is_dir() else 0
+    return int(max(used + disk.free - FREE_SHARE * disk.total, GUARANTEED_SHARE * disk.total - audited, 0))
+
+
 def maintain_logs(folder: Path, days: int, metrics: Path, departments: Mapping[str, str]) -> None:
     logs = []
     for log in list_logs(folder):
@@ -109,13 +120,12 @@ def maintain_logs(folder: Path, days: int, metrics: Path, departments: Mapping[s
             Path(log.path).unlink()
         else:
             logs.append(log)
-    disk, used = shutil.disk_usage(folder), sum(log.size for log in logs)
-    limit = int(max(used + disk.free - FREE_SHARE * disk.total, GUARANTEED_SHARE * disk.total))
+    limit = compute_limit(folder, sum(log.size for log in logs))
     if excess := select_excess(logs, limit, departments):
         for log in excess:
             delete_early(log)
         logs = list_logs(folder)
-    replace_text(metrics, format_metrics(logs, limit))
+    replace_text(metrics, format_metrics(logs, limit, "govcloud_audit" if folder.name == AUDIT else "govcloud_log"))
     compress_logs(logs)
 
 

@@ -1,4 +1,5 @@
 ---
+monitoring_audit_days: 186
 monitoring_drills: []
 monitoring_log_days: 186
 monitoring_metric_days: 30

@@ -1282,6 +1282,58 @@ groups:
             `/var/lib/monitoring/logs/HOST/DATE.deleted` name the lost days.
           action_zh: "减少该主机的日志量，或调大监控服务的 `volume_gb` 后部署。文件 `/var/lib/monitoring/logs/HOST/DATE.deleted` 标明了丢失的日期。"
           runbook_url: docs/reference/alerts.md#logsdeletedearly
+      - alert: AuditNotRecording
+        expr: time() - govcloud_audit_read_timestamp_seconds > 120
+        for: 5m
+        labels: {rule: S84, severity: warning}
+        annotations:
+          summary: "The audit agent on {{ $labels.instance }} is not reading its database's activity"
+          summary_zh: "{{ $labels.instance }} 上的审计代理未在读取数据库的活动"
+          action: "Run `govcloud recover`, and read `journalctl -t govcloud-audit-agent` on the host. If `audit` was just turned on, finish the deployment."
+          action_zh: "执行 `govcloud recover`，并在该主机上查看 `journalctl -t govcloud-audit-agent`。若刚启用 `audit`，请完成部署。"
+          runbook_url: docs/reference/alerts.md#auditnotrecording
+      - alert: AuditIncomplete
+        expr: time() - govcloud_audit_incomplete_timestamp_seconds < 3600
+        labels: {rule: S84, severity: warning}
+        annotations:
+          summary: "The audit trail of {{ $labels.instance }} is incomplete ({{ $labels.cause }}) {{ $labels.database }}"
+          summary_zh: "{{ $labels.instance }} 的审计记录不完整（{{ $labels.cause }}）{{ $labels.database }}"
+          action: >-
+            For `shortened`, ask the database's department why it changes so much. For `gap`, the records with that event give the time
+            and the cause. See docs/how-to/audit.md#space
+          action_zh: "若为 `shortened`，请向该数据库所属部门了解大量变更的原因；若为 `gap`，该事件的记录注明了时间与原因。见 docs/how-to/audit.md#space"
+          runbook_url: docs/reference/alerts.md#auditincomplete
+      - alert: AuditNotStored
+        expr: govcloud_audit_store_failed == 1
+        for: 1m
+        labels: {rule: S10, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot store audit records: {{ $labels.cause }}"
+          summary_zh: "{{ $labels.instance }} 无法保存审计记录：{{ $labels.cause }}"
+          action: "Free space on the volume, or raise the monitoring service's `volume_gb` and deploy. Up to 1 GB of records wait on the root disk."
+          action_zh: "释放数据卷的空间，或调大监控服务的 `volume_gb` 后部署。最多 1 GB 的记录会暂存在系统盘上。"
+          runbook_url: docs/reference/alerts.md#auditnotstored
+      - alert: AuditNearLimit
+        expr: sum without (host) (govcloud_audit_bytes) > 0.8 * govcloud_audit_limit_bytes
+        for: 5m
+        labels: {rule: S10, severity: warning}
+        annotations:
+          summary: "The audit records on {{ $labels.instance }} use over 80% of their space, and will be deleted early when it is full"
+          summary_zh: "{{ $labels.instance }} 上的审计记录已占用其可用空间的 80% 以上，占满后将被提前删除"
+          action: "Raise the monitoring service's `volume_gb` and deploy. The metric `govcloud_audit_bytes` shows which database writes the most."
+          action_zh: "调大监控服务的 `volume_gb` 后部署。指标 `govcloud_audit_bytes` 显示哪个数据库写入最多。"
+          runbook_url: docs/reference/alerts.md#auditnearlimit
+      - alert: AuditDeletedEarly
+        expr: time() - govcloud_audit_deleted_timestamp_seconds < 86400
+        labels: {rule: S10, severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} deleted audit records of {{ $labels.host }} before the end of their retention period"
+          summary_zh: "{{ $labels.instance }} 在留存期满前删除了 {{ $labels.host }} 的审计记录"
+          action: >-
+            Raise the monitoring service's `volume_gb` and deploy, and tell the supervising party. The files
+            `/var/lib/monitoring/audit/*/DATE.deleted` name the lost days.
+          action_zh: "调大监控服务的 `volume_gb` 后部署，并告知监管方。文件 `/var/lib/monitoring/audit/*/DATE.deleted` 标明了丢失的日期。"
+          runbook_url: docs/reference/alerts.md#auditdeletedearly
   - name: data-flows
     rules:
       - alert: DataFlowStopped

@@ -16,6 +16,8 @@ argument_specs:
       monitoring_departments: {type: dict, required: true, description: The department of each host that sends logs.}
       monitoring_volume_gb: {type: int, required: true, description: The size of the data volume; 0 without one.}
       monitoring_drills: {type: list, elements: dict, default: [], description: The scheduled drills with their calendars and windows.}
+      monitoring_audit_trails: {type: dict, required: true, description: The department of each folder of audit records.}
+      monitoring_audit_days: {type: int, default: 186, description: How long audit records are kept.}
       monitoring_log_days: {type: int, default: 186, description: How long logs are kept.}
       monitoring_metric_days: {type: int, default: 30, description: How long metrics are kept.}
       monitoring_flows: {type: dict, description: The lag limit of each data flow in seconds.}

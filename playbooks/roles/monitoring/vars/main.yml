@@ -35,6 +35,7 @@ monitoring_files:
     content: "{{ lookup('govcloud_template', 'log-receiver.conf.j2') }}"
     check: [/usr/sbin/rsyslogd, -N1, -f, "%s"]
   - {path: /etc/govcloud/log-departments.json, content: "{{ monitoring_departments | to_nice_json }}"}
+  - {path: /etc/govcloud/audit-trails.json, content: "{{ monitoring_audit_trails | to_nice_json }}"}
   - {path: /etc/govcloud/drill-schedules.json, content: "{{ monitoring_drills | to_nice_json }}"}
   - path: /etc/systemd/system/govcloud-drill-schedules.service
     content: "{{ lookup('ansible.builtin.file', 'drill-schedules.service', rstrip=false) }}"

@@ -52,6 +52,26 @@ def test_department_with_many_hosts_loses_only_its_own_oldest_logs(small_volume:
     assert 0 < len(deleted) == (tmp_path / "logs.prom").read_text().count("deleted_timestamp")
 
 
+def test_audit_records_have_a_share_that_no_log_and_no_other_department_takes(
+    small_volume: Path, tmp_path: Path
+) -> None:
+    """Both databases are on one host, and the quiet one has the oldest records."""
+    audit, logs, metrics = small_volume / "audit", small_volume / "logs", tmp_path / "audit.prom"
+    audit.mkdir()
+    logs.mkdir()
+    trails = {"db-1@quiet": "health", "db-1@loud": "tax"}
+    quiet = write_log(audit / "db-1@quiet/a.log.gz", 180, MB)
+    loud = [write_log(audit / f"db-1@loud/{days}.log.gz", days, 2 * MB) for days in (9, 8, 7)]
+    flood = write_log(logs / "db-1/a.log.gz", 2, 15 * MB)
+
+    maintain_logs(logs, 186, tmp_path / "logs.prom", {})
+    assert (flood.exists(), all(path.exists() for path in loud)) == (False, True)
+    maintain_logs(audit, 186, metrics, trails)
+
+    assert [path.exists() for path in (quiet, *loud)] == [True, False, True, True]
+    assert 'govcloud_audit_deleted_timestamp_seconds{host="db-1@loud"}' in metrics.read_text()
+
+
 def test_open_log_that_filled_the_volume_is_emptied(small_volume: Path, tmp_path: Path) -> None:
     """The receiver keeps today's file open, and continues in it."""
     quiet, loud = write_log(small_volume / "quiet/a.log", 0, MB), write_log(small_volume / "loud/a.log", 0)
