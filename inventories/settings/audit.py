@@ -21,6 +21,6 @@ def list_trails(registry: HostRegistry, kinds: Collection[str]) -> dict[str, str
     for service in (name for name, one in cloud.declared_services.items() if one.kind in kinds):
         needs = list_hosted_databases(cloud, service)
         for host in registry.of_service(service):
-            trails[host.name] = host.department
+            trails[host.name] = trails[f"{host.name}@login-attempts"] = host.department
             trails |= {f"{host.name}@{need.storage_name}": departments[need.application] for need in needs}
     return trails

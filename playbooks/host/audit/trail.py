@@ -17,6 +17,8 @@ from playbooks.host.metrics import format_sample
 JOURNAL = Path("/run/systemd/journal/socket")
 IDENTIFIER = "govcloud-audit"
 """The log shipper and the log receiver recognise audit records by it."""
+CLAIMED = "login-attempts"
+"""A client that has not logged in can name any database, so its records use this one's budget and folder."""
 WINDOW_S, WINDOW_BYTES = 600, 2 << 20
 """In each window, a database's records are shortened after this many bytes, so that they become repeats."""
 MESSAGE_WINDOW_S, MAX_MESSAGES, MAX_MESSAGE_LENGTH = 30, 10_000, 16_000
@@ -47,12 +49,12 @@ class Trail:
         self._messages = 0
 
     def record(self, event: Event, at: float, count: int = 1) -> None:
-        # A client that fails to log in can claim any database and user.
-        database = event.database if event.database in self._databases else ""
+        is_claimed = event.event.startswith("login-")
+        database = CLAIMED if is_claimed else event.database if event.database in self._databases else ""
         is_shortened = self._written[database] > WINDOW_BYTES and event.event != "gap"
         if is_shortened:
-            user = "" if event.event.startswith("login-") else event.user
-            event = event._replace(database=database, user=user, detail="(shortened)")
+            who = ("", "") if is_claimed else (database, event.user)
+            event = Event(event.event, *who, event.client, event.command, "(shortened)")
             self._incomplete_at["shortened", database] = time.time()
         # The order of grants and revocations matters, so each has a record.
         if event in self._repeats and (is_shortened or event.event != "privilege"):

@@ -15,6 +15,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
+from playbooks.host.audit.trail import CLAIMED
 from playbooks.host.files import read_json, replace_text
 from playbooks.host.metrics import format_sample
 
@@ -26,7 +27,8 @@ def store_record(folder: Path, trails: Collection[str], line: bytes) -> None:
         record = {**json.loads(text), "host": host}
     except (ValueError, TypeError, RecursionError):
         record = {"event": "unreadable", "detail": text, "host": host}
-    trail = name if (name := f"{host}@{record.get('database')}") in trails else host
+    database = CLAIMED if str(record.get("event")).startswith("login-") else record.get("database")
+    trail = name if (name := f"{host}@{database}") in trails else host
     (folder / trail).mkdir(mode=0o750, exist_ok=True)
     data = json.dumps(record, ensure_ascii=False).encode(errors="replace") + b"\n"
     with (folder / trail / f"{datetime.now(UTC):%F}.log").open("ab", buffering=0) as file:

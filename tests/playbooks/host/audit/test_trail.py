@@ -3,7 +3,8 @@
 import json
 import re
 import socket
-from contextlib import closing, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -16,19 +17,20 @@ def test_flood_is_counted_and_leaves_other_databases_complete(tmp_path: Path, mo
     monkeypatch.setattr(module, "WINDOW_BYTES", 300)
     monkeypatch.chdir(tmp_path)  # A socket's path is short.
     grant = Event("privilege", "quiet", "clerk", command="GRANT", detail="GRANT a TO b")
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as journal:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as journal, ThreadPoolExecutor() as pool:
         journal.bind("journal")
+        journal.settimeout(60)
+        entries = pool.submit(lambda: list(iter(lambda: journal.recv(65536), b"")))
         with closing(Trail({"loud", "quiet"}, Path("journal"))) as trail:
             for number in range(1000):
                 trail.record(Event("schema", "loud", "batch", command="DROP", detail=f"DROP t{number}"), 0)
+                trail.record(Event("login-failed", "quiet", f"user{number}"), 0)
             trail.record(grant, 0)
             trail.record(grant, 1)
-        records = []
-        with suppress(BlockingIOError):
-            while True:
-                records += map(json.loads, re.findall(rb'\{"time.*\}', journal.recv(65536)))
+        journal.sendto(b"", "journal")
+        records = [json.loads(re.findall(rb'\{"time.*\}', entry)[0]) for entry in entries.result()]
 
-    loud = [(one["detail"], one["count"]) for one in records if one["database"] == "loud"]
+    loud = [(one["detail"], one["count"]) for one in records if one.get("database") == "loud"]
     assert loud == [("DROP t0", 1), ("DROP t1", 1), ("(shortened)", 1), ("(shortened)", 997)]
-    assert [one["detail"] for one in records if one["database"] == "quiet"] == [grant.detail] * 2
-    assert re.findall(r"\{.*\}", trail.format_metrics()) == ['{cause="shortened",database="loud"}']
+    assert [one["detail"] for one in records if one["event"] == "privilege"] == [grant.detail] * 2
+    assert set(re.findall(r'"shortened",database="(.*)"', trail.format_metrics())) == {"loud", "login-attempts"}

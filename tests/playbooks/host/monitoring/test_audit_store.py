@@ -14,7 +14,7 @@ from tests.playbooks.host.local_hosts import LocalHost, wait_for
 
 pytestmark = pytest.mark.slow
 RSYSLOG, VOLUME = Path(sys.prefix, "tools/rsyslog"), "/var/lib/monitoring"
-TRAILS = {"db-1": "operator", "db-1@shop": "roads"}
+TRAILS = {"db-1": "operator", "db-1@login-attempts": "operator", "db-1@shop": "roads"}
 VARIABLES = {
     "ansible_managed": "",
     "audit_engine": "postgresql",
@@ -58,10 +58,12 @@ def read_folder(host: LocalHost, folder: str) -> str:
 def test_records_are_stored_by_database_apart_from_other_logs(host: LocalHost) -> None:
     """A record cannot choose its host, or a folder that the topology lacks."""
     log(host, "govcloud-audit", '{"database": "shop", "detail": "名单", "host": "other"}', '{"database": "../x"}', "[")
+    log(host, "govcloud-audit", '{"event": "login-failed", "database": "shop"}')
     log(host, "patroni", "an ordinary message")
 
     wait_for(lambda: "unreadable" in read_folder(host, "audit/db-1") and "ordinary" in read_folder(host, "logs/db-1"))
     assert '{"database": "shop", "detail": "名单", "host": "db-1"}\n' in read_folder(host, "audit/db-1@shop")
+    wait_for(lambda: "login-failed" in read_folder(host, "audit/db-1@login-attempts"))
     assert "../x" in read_folder(host, "audit/db-1")
     assert "shop" not in read_folder(host, "logs/db-1")
     assert "ordinary" not in read_folder(host, "audit/*")
