@@ -31,7 +31,6 @@ SUPPORTING_UNITS = {
     Component.PATRONI: ("govcloud-catchup.timer", "govcloud-stall-watch", "govcloud-tenant-watch"),
     Component.OBJECT_STORE: ("govcloud-objects-watch",),
     Component.MYSQL: ("govcloud-mysql-agent", "govcloud-mysql-backup.timer"),
-    Component.AUDIT_AGENT: ("govcloud-audit",),
     Component.FLOW_AGENT: ("govcloud-flows",),
     Component.WAL_ARCHIVER: ("govcloud-archive",),
     Component.BACKUP_REPOSITORY: ("govcloud-backup-budget.timer", "govcloud-backup-report.timer"),
