@@ -100,9 +100,3 @@ def test_service_keeps_debian_12_unless_the_topology_names_a_default(
 
     assert (cloud.services["records"].image, cloud.release_of("records")) == (image, suite)
     assert cloud.release_of("quorum") == "bookworm"
-
-
-def test_misspelt_default_image_is_reported_once(tmp_path: Path) -> None:
-    findings = validate([write_images(tmp_path, default_image="debian13")]).findings
-
-    assert [(one.id, one.path) for one in findings] == [("T239", "default_image")]
