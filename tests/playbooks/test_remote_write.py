@@ -51,7 +51,7 @@ SECRETS = {"prometheus": PASSWORD, "store": TOKEN, "wrong-password": "other", "n
 REFUSING = set(DESTINATIONS) - {"prometheus", "store"}
 
 
-class StoreAndAlertmanager(BaseHTTPRequestHandler):
+class DestinationHandler(BaseHTTPRequestHandler):
     """Accepts metrics with a token, which Prometheus cannot require, and keeps the alerts."""
 
     def do_POST(self) -> None:
@@ -116,7 +116,7 @@ def sender(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Sender]:
         return False
 
     with enter_private_network([address]), ExitStack() as stack, closing(ProbeClient(KEYS, 30)) as web:
-        server = stack.enter_context(ThreadingHTTPServer((OUTSIDE, 9093), StoreAndAlertmanager))
+        server = stack.enter_context(ThreadingHTTPServer((OUTSIDE, 9093), DestinationHandler))
         (context := ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)).load_cert_chain(tls / "host.crt", tls / "host.key")
         server.socket, server.alerts = context.wrap_socket(server.socket, server_side=True), []
         threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -11,10 +11,11 @@ import cli
 from commands.registration import run_cli
 from govcloud.errors import WrongUsage
 from tests.repository.sources import ROOT
+from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.findings import Finding
 from topology.editing.init import write_template
+from topology.model.lifetimes import DEBIAN
 from topology.model.releases import RELEASES
-from topology.review.end_of_life import DEBIAN, MYSQL
 from topology.validate import validate
 
 OLD_IMAGE = {"debian-12": {"file": "images/debian-13.yaml"}}
@@ -108,5 +109,5 @@ def test_unreadable_date_is_refused(tmp_path: Path, monkeypatch) -> None:
 def test_every_release_has_its_dates_in_the_manual() -> None:
     manual = (ROOT / "docs/runbooks/maintenance.md").read_text(encoding="utf-8")
 
-    for product in (*(DEBIAN[suite] for suite in RELEASES), MYSQL):
+    for product in (*(DEBIAN[suite] for suite in RELEASES), get_kind_spec("mysql").lifetime):
         assert f"| {product.name} | {product.full_support} | {product.last_fixes} |" in manual

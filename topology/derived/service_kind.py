@@ -9,6 +9,7 @@ from govcloud.text import Text
 from topology.derived.backup_space import BackupSpace, estimate_backup_space
 from topology.derived.cloud_cache import cache_per_cloud
 from topology.kind_names import SERVICE_KIND_NAMES
+from topology.model.lifetimes import Lifetime
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -88,6 +89,7 @@ class ServiceKindSpec:
     service's hosts need besides Debian's packages. `name_account` returns the account that owns a database.
     `describe_login` returns the user and URLs for a database's host, port, name and password, unless they are libpq's.
     `internal_ports` are closed to the servers of applications. `estimate_backups` sizes the backups of a volume.
+    `lifetime` is that of the downloaded program.
     """
 
     needs: tuple[ServiceDependency, ...] = ()
@@ -113,6 +115,7 @@ class ServiceKindSpec:
     keys: tuple[str, ...] = ()
     find_lab_only: Callable[[Cloud, str], Iterable[Problem]] = lambda _cloud, _service: ()
     downloads: Callable[[Cloud, str], Iterable[Artifact]] = lambda _cloud, _service: ()
+    lifetime: Lifetime | None = None
     name_account: Callable[[str], str] = str
     database_port: int = 0
     count_pooler_clients: Callable[[Service], int] = lambda _service: 0

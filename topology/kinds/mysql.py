@@ -1,7 +1,7 @@
 """The `mysql` service kind: single-primary Group Replication, with one member at each of three sites."""
 
 from collections.abc import Iterator, Mapping
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from hashlib import sha256
 from pathlib import PurePosixPath
 from typing import Any
@@ -22,6 +22,7 @@ from topology.failure_model.hosts import HostGroup, get_placement, group_hosts
 from topology.language.time_zones import find_time_zone
 from topology.model import Cloud, Service, SiteRole, Tier
 from topology.model.applications import Artifact
+from topology.model.lifetimes import Lifetime
 from topology.model.mysql import MysqlSettings
 from topology.model.mysql_packages import CHANNEL, PACKAGES
 from topology.review.context import ReviewContext, error_rule
@@ -235,6 +236,7 @@ def _list_backup_ingress(cloud: Cloud, service: str) -> Iterator[KindIngressRule
 
 
 KIND = ServiceKindSpec(
+    lifetime=Lifetime("MySQL 8.4", date(2029, 4, 30), date(2032, 4, 30)),  # from endoflife.date, January 2027
     needs=(
         ServiceDependency(
             "dns", Text("clients reach the primary through its proxies", "客户端经其代理访问主库"), many=True

@@ -1,51 +1,21 @@
 """Review rules for software whose security fixes end.
 
 Debian keeps patching its packages after their own projects have stopped, and a host can get a later version only with
-a later release. So the causes are the Debian releases, and MySQL, which Debian does not package.
+a later release. So the causes are the Debian releases, and the kinds that Debian does not package.
 """
 
-from collections.abc import Iterator, Mapping
-from datetime import date, timedelta
-from typing import NamedTuple
+from collections.abc import Iterator
+from datetime import timedelta
 
 from govcloud.text import NOTHING, Text, abbreviate_names
+from topology.derived.service_kind import get_kind_spec
 from topology.diagnostics.rules import Path, Problem
+from topology.kind_names import SERVICE_KIND_NAMES
 from topology.model import Cloud
-from topology.model.releases import Suite
+from topology.model.lifetimes import DEBIAN, Lifetime
 from topology.review.context import ReviewContext, note_rule, warning_rule
 
 WARNING_PERIOD = timedelta(days=180)
-
-
-class Lifetime(NamedTuple):
-    """The dates on which a product's full support ends, and its last security fixes.
-
-    `dropped` names the packages that get no fixes even before that, by the kind of service that runs them.
-    """
-
-    name: str
-    full_support: date
-    last_fixes: date
-    fix: Text
-    dropped: Mapping[str, str] = {}
-
-
-_UPGRADE_GOVCLOUD = Text("upgrade govcloud to get a later version", "请升级 govcloud 以获得更新的版本")
-# The dates are from endoflife.date (January 2027), and `dropped` is from debian-security-support 2026.06.30.
-DEBIAN: dict[Suite, Lifetime] = {
-    "bookworm": Lifetime(
-        "Debian 12",
-        date(2026, 7, 11),
-        date(2028, 6, 30),
-        Text(
-            "move these services to Debian 13; see docs/runbooks/maintenance.md#end-of-life",
-            "请将这些服务迁移到 Debian 13；参见 docs/runbooks/maintenance.md#end-of-life",
-        ),
-        {"dns": "PowerDNS 4.7"},
-    ),
-    "trixie": Lifetime("Debian 13", date(2028, 8, 9), date(2030, 6, 30), _UPGRADE_GOVCLOUD),
-}
-MYSQL = Lifetime("MySQL 8.4", date(2029, 4, 30), date(2032, 4, 30), _UPGRADE_GOVCLOUD)
 
 
 def _list_products(cloud: Cloud) -> Iterator[tuple[Lifetime, Path, list[str]]]:
@@ -53,8 +23,9 @@ def _list_products(cloud: Cloud) -> Iterator[tuple[Lifetime, Path, list[str]]]:
     for suite, lifetime in DEBIAN.items():
         if services := [name for name in cloud.services if cloud.release_of(name) == suite]:
             yield lifetime, ("images", min(cloud.services[name].image for name in services)), services
-    if services := sorted(cloud.of_kind("mysql")):
-        yield MYSQL, ("services", services[0]), services
+    for kind in SERVICE_KIND_NAMES:
+        if (own := get_kind_spec(kind).lifetime) and (services := sorted(cloud.of_kind(kind))):
+            yield own, ("services", services[0]), services
 
 
 def _describe_dropped(cloud: Cloud, product: Lifetime, services: list[str]) -> Text:

@@ -84,7 +84,7 @@
 - {rule: T851, fails: {sites.east.time_servers: [203.107.6.88]}, passes: {sites.east.time_servers: [10.250.0.5, 59.200.0.5]}}
 - {rule: T852, fails: {services.watch.webhook: "https://oapi.dingtalk.com/robot/send"}, passes: {services.watch.webhook: "https://alerts.ops.internal/send"}}
 - {rule: T852, fails: {services.watch.webhook: "http://localhost:8060/"}, passes: {services.watch.webhook: "http://10.250.0.9:8060/"}}
-- {rule: T852, fails: {services.watch.remote_write: {a: {url: "https://metrics.example.com/w"}}}, passes: {services.watch.remote_write: {a: {url: "http://10.250.0.9/w"}}}}
+- {rule: T852, fails: {services.watch.remote_write: {a: {url: "https://metrics.aliyuncs.com/w"}}}, passes: {services.watch.remote_write: {a: {url: "http://10.250.0.9/w"}}}}
 - {rule: T579, fails: {services.watch.remote_write: {a: {url: "https://metrics.gov.cn/w"}}}, passes: {services.watch.remote_write: {a: {url: "https://metrics.internal/w"}}}}
 - {rule: T853, fails: {app.program.hooks.install: {command: [wget, "https://github.com/a"]}}, passes: {app.program.hooks.install: {command: [wget, "http://127.0.0.1/a"]}}}
 - {rule: T860, fails: {tiers.critical.full_backup: ~}, passes: {tiers.critical.full_backup: ~, tiers.critical.gbt20988: 3}}
