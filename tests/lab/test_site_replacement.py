@@ -190,26 +190,28 @@ def assert_site_takes_over(city: ApplicationCity, site: str, other: str, writers
 
 
 def test_a_lost_site_is_replaced(lab: DeployedCity) -> None:
+    replace_lost_site(lab, "north", "harbour")
+
+
+def replace_lost_site(lab: DeployedCity, old: str, new: str) -> None:
     city = open_city(lab)
-    city.run("switchover", "--to", "north", "--yes", expect=None)
+    city.run("switchover", "--to", old, "--yes", expect=None)
     with keep_writing(city) as writers:
-        city.run("lab power off", "--site", "north")
+        city.run("lab power off", "--site", old)
         time.sleep(15)
         writers.wait_for_writes()
         began, cached = time.monotonic(), secrets.token_hex(8)
         assert ask_cache(city, f"SET {cached} 1") == ["+OK"]
 
-        rename_site(lab, "north", "harbour")
+        rename_site(lab, old, new)
         city.run("lab up")
         city = open_city(lab)
-        assert "--retire-site north" in city.deploy(expect=4).err
-        killed = RunningCommand(
-            ("deploy", str(lab.path), "--yes", "--no-patch", "--retire-site", "north"), city.environ
-        )
-        assert wait_until(lambda: has_started(city, "quorum-harbour-1", "etcd") or killed.process.poll(), 1200, 2.0)
+        assert f"--retire-site {old}" in city.deploy(expect=4).err
+        killed = RunningCommand(("deploy", str(lab.path), "--yes", "--no-patch", "--retire-site", old), city.environ)
+        assert wait_until(lambda: has_started(city, f"quorum-{new}-1", "etcd") or killed.process.poll(), 1200, 2.0)
         assert killed.signal(signal.SIGKILL), killed.wait().text
         killed.wait()
-        city.deploy("--retire-site", "north")
+        city.deploy("--retire-site", old)
         city.wait_until_healthy()
         writers.wait_for_writes()
 
@@ -217,9 +219,9 @@ def test_a_lost_site_is_replaced(lab: DeployedCity) -> None:
         print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
         assert max(pauses.values()) < MAX_PAUSE_S
         assert city.run("plan", "--json").document["destroys"] == []
-        assert_site_takes_over(city, "harbour", "south", writers)
+        assert_site_takes_over(city, new, "south", writers)
         assert ask_cache(city, f"EXISTS {cached}") == [":1"]
-    assert_site_has_all(city, "harbour", writers)
+    assert_site_has_all(city, new, writers)
     print("acknowledged and kept:", {kind: len(keys) for kind, keys in writers.acknowledged.items()})
     city.run("lab power on", "--site", "south")
     city.run("recover", "--yes")

@@ -23,7 +23,7 @@ from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
 from playbooks.host.mysql.received_logs import ReceivedLogs
 from playbooks.host.mysql.receiver import Receiver
-from playbooks.host.mysql.second_site import PartnerRecord, require_second_site
+from playbooks.host.mysql.second_site import PartnerRecord, is_receiver_locked_out, require_second_site
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import (
     CHECK_PORT,
@@ -96,6 +96,7 @@ class Agent:
             own = replace(own, **fields)
             records.record_group(own)
             is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
+            is_serving = is_serving and not is_receiver_locked_out(self._reader, own)
             own = replace(own, **require_second_site(self._reader, self._settings, own, is_serving=is_serving))
             if is_serving and not is_open:
                 accounts.set_session_start(self._reader, self._settings)
@@ -261,7 +262,7 @@ class Agent:
         own, sizes = self.status, {}
         try:
             self._notes["saved"] = diverged.list_unreviewed()
-            member.admit_declared(self._keeper, self._settings, is_serving=own.is_serving)
+            member.update_allowlist(self._keeper, self._settings)
             if own.is_serving:
                 sizes = accounts.enforce_size_limits(self._keeper, self._settings)
             unwritable = accounts.list_unwritable_tables(self._keeper) if own.is_serving else []

@@ -62,6 +62,8 @@ def apply_accounts(settings: Settings, *, if_empty: str = "create") -> bool:
     """
     own = _wait_for(settings, lambda found: group.describe_absent(found, [settings.name]))[settings.name]
     with Server() as server:
+        if own.is_serving:
+            member.update_recovery_accounts(server, settings)
         is_empty = accounts.is_empty(server, settings)
         if is_empty and if_empty == "check":
             restore.require_no_lost_history(settings)

@@ -140,7 +140,7 @@ def open_epoch(server: Server, settings: Settings) -> None:
     server.run(f"GRANT REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN ON *.* TO {accounts}")
 
 
-def admit_declared(server: Server, settings: Settings, *, is_serving: bool) -> None:
+def update_allowlist(server: Server, settings: Settings) -> None:
     """Let a new site's member in, and a former one no longer. A restart for that could end the group's majority."""
     addresses = settings.members.values()
     if server.read_value("SELECT @@group_replication_ip_allowlist") != ",".join(addresses):
@@ -148,8 +148,11 @@ def admit_declared(server: Server, settings: Settings, *, is_serving: bool) -> N
             "SET GLOBAL group_replication_group_seeds = %s", ",".join(f"{one}:{GROUP_PORT}" for one in addresses)
         )
         server.run("SET GLOBAL group_replication_ip_allowlist = %s", ",".join(addresses))
-    if not is_serving:
-        return
+
+
+def update_recovery_accounts(server: Server, settings: Settings) -> None:
+    """Give a new site's member its account, and drop that of a former one."""
+    addresses = settings.members.values()
     admitted = {host for (host,) in server.run(READ_ADMITTED, RECOVERY_USER)}
     if not admitted.issuperset(addresses):
         open_epoch(server, settings)

@@ -18,6 +18,16 @@ from playbooks.host.mysql.settings import RECOVERY_USER, Settings, read_record, 
 
 UNKNOWN_VARIABLE = 1193
 READ_RECEIVERS = "SELECT id, SUBSTRING_INDEX(host, ':', 1), command FROM performance_schema.processlist WHERE user = %s"
+READ_BLOCKED_LOGINS = """SELECT COUNT(*) FROM performance_schema.processlist
+    WHERE user = %s AND state = 'Waiting for acl cache lock' AND time >= 3"""
+
+
+def is_receiver_locked_out(server: Server, own: MemberStatus) -> bool:
+    """Return whether the server must close for a moment, which ends the wait for confirmations.
+
+    A change of accounts blocks all logins until it is confirmed, so it would wait for ever if no receiver is logged in.
+    """
+    return own.is_primary and bool(server.read_value(READ_BLOCKED_LOGINS, RECOVERY_USER))
 
 
 def _read_waiting(server: Server) -> bool | None:

@@ -3,6 +3,7 @@
 import signal
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
@@ -168,3 +169,31 @@ def test_primary_with_a_full_volume_hands_over(group: MysqlGroup) -> None:
         wait_for(lambda: group.read_status(1 - primary).is_serving)
         ledger.wait_for_writes()
     assert set(ledger.acknowledged) <= group.read_ledger_rows(1 - primary)
+
+
+def test_a_change_of_accounts_does_not_lock_out_the_receivers_that_must_confirm_it(group) -> None:
+    """It begins while neither is logged in, as when their agents restart."""
+    index = group.wait_until_whole()
+    primary, replicas = group.members[index], [one for number, one in enumerate(group.members) if number != index]
+    find = "SELECT id FROM performance_schema.processlist WHERE "
+    with primary.connect_as_root() as watcher, watcher.cursor() as cursor, ThreadPoolExecutor(1) as pool:
+        try:
+            for one in replicas:
+                one.signal_agent(signal.SIGSTOP)
+            cursor.execute(f"{find} user = 'govcloud_recovery'")
+            for (session,) in cursor.fetchall():
+                cursor.execute(f"KILL {session}")
+            change = pool.submit(primary.query_as_root, "CREATE USER visitor")
+            wait_for(lambda: cursor.execute(f"{find} state LIKE '%semi-sync ACK%' AND info LIKE 'CREATE USER%'"))
+        finally:
+            for one in replicas:
+                one.signal_agent(signal.SIGCONT)
+        try:
+            wait_for(change.done)
+        finally:
+            if not change.done():
+                primary.host.run_program("systemctl", "kill")
+
+    group.wait_until_whole()
+    with write_ledger(group):
+        assert primary.query_as_root("SELECT @@rpl_semi_sync_source_enabled") == [(1,)]
