@@ -96,7 +96,8 @@ class Agent:
             own = replace(own, **fields)
             records.record_group(own)
             is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
-            is_serving = is_serving and not is_receiver_locked_out(self._reader, own)
+            if is_receiver_locked_out(self._reader, own):
+                member.kill_server("which admits no receiver while a change of accounts waits for one")
             own = replace(own, **require_second_site(self._reader, self._settings, own, is_serving=is_serving))
             if is_serving and not is_open:
                 accounts.set_session_start(self._reader, self._settings)

@@ -19,15 +19,16 @@ from playbooks.host.mysql.settings import RECOVERY_USER, Settings, read_record, 
 UNKNOWN_VARIABLE = 1193
 READ_RECEIVERS = "SELECT id, SUBSTRING_INDEX(host, ':', 1), command FROM performance_schema.processlist WHERE user = %s"
 READ_BLOCKED_LOGINS = """SELECT COUNT(*) FROM performance_schema.processlist
-    WHERE user = %s AND state = 'Waiting for acl cache lock' AND time >= 3"""
+    WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 5 AND EXISTS
+    (SELECT 1 FROM performance_schema.metadata_locks WHERE object_type = 'ACL CACHE' AND lock_status = 'PENDING')"""
 
 
 def is_receiver_locked_out(server: Server, own: MemberStatus) -> bool:
-    """Return whether the server must close for a moment, which ends the wait for confirmations.
+    """Return whether a change of accounts waits for a confirmation that cannot come.
 
-    A change of accounts blocks all logins until it is confirmed, so it would wait for ever if no receiver is logged in.
+    It blocks all logins meanwhile, also a receiver's. It blocks SET GLOBAL too, so only the server's end releases it.
     """
-    return own.is_primary and bool(server.read_value(READ_BLOCKED_LOGINS, RECOVERY_USER))
+    return own.is_primary and bool(server.read_value(READ_BLOCKED_LOGINS))
 
 
 def _read_waiting(server: Server) -> bool | None:

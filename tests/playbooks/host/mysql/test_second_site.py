@@ -191,9 +191,10 @@ def test_a_change_of_accounts_does_not_lock_out_the_receivers_that_must_confirm_
         try:
             wait_for(change.done)
         finally:
-            if not change.done():
+            if not change.done():  # the pool would wait for ever
                 primary.host.run_program("systemctl", "kill")
 
+    assert isinstance(change.exception(), pymysql.OperationalError)
     group.wait_until_whole()
-    with write_ledger(group):
-        assert primary.query_as_root("SELECT @@rpl_semi_sync_source_enabled") == [(1,)]
+    with write_ledger(group) as ledger:
+        assert ledger.acknowledged
