@@ -47,6 +47,7 @@ class MysqlConnection:
     def __init__(self, login: DatabaseLogin, keys: ProbeCredentials, seconds: float, *, writes: bool) -> None:
         """Raises NotReached."""
         endpoint = resolve_probe_endpoint(login.address, login.port)
+        self._context = _create_context(keys.ca_certificate)
         try:
             self._connection: Any = pymysql.connect(
                 host=endpoint.host,
@@ -54,7 +55,7 @@ class MysqlConnection:
                 database=login.database,
                 user=login.user,
                 password=keys.passwords_of(login.secret_name)[0],
-                ssl=_create_context(keys.ca_certificate),
+                ssl=self._context,
                 autocommit=True,
                 connect_timeout=seconds,
                 read_timeout=seconds,
@@ -73,6 +74,9 @@ class MysqlConnection:
         """Yield a statement's rows as they arrive. Raises StatementFailed."""
         if seconds:
             self._connection._read_timeout = seconds  # noqa: SLF001 - PyMySQL has no other way to change it
+        # Since Python 3.13, a write to a reset connection leaves its error in the thread's OpenSSL queue. All of that
+        # thread's later reads then fail with it, on any connection, until it creates a TLS object.
+        self._context.wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO())
         try:
             cursor = self._connection.cursor()
             cursor.execute(statement, parameters or None)
