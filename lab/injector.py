@@ -124,11 +124,10 @@ class LabInjector:
     def in_force(self) -> set[AppliedFault]:
         """Return all active faults, including those injected with `govcloud lab` commands."""
         powered_off = read_powered_off(self._layout)
-        return (
-            self._read_recorded()
-            | self._network_faults(powered_off)
-            | {("power", "site", name) for name in powered_off}
-        )
+        found = self._read_recorded() | self._network_faults(powered_off)
+        found |= {("power", "site", name) for name in powered_off}
+        # A site that was replaced stays off.
+        return {(fault, kind, name) for fault, kind, name in found if kind != "site" or name in self._cloud.sites}
 
     def hold_down(self, host: str) -> None:
         """Stop and disable Patroni on a host without using the network, so that it does not start at boot."""
