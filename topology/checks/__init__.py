@@ -9,6 +9,7 @@ from topology.checks.application_probes import PROBE_CHECKS
 from topology.checks.application_programs import PROGRAM_CHECKS
 from topology.checks.applications import APPLICATION_CHECKS
 from topology.checks.billing import BILLING_CHECKS
+from topology.checks.containers import CONTAINER_CHECKS
 from topology.checks.data_flows import DATA_FLOW_CHECKS
 from topology.checks.departments import DEPARTMENT_CHECKS
 from topology.checks.drills import DRILL_CHECKS
@@ -44,6 +45,7 @@ CHECKS = (
     *NEED_CHECKS,
     *DATA_FLOW_CHECKS,
     *PROGRAM_CHECKS,
+    *CONTAINER_CHECKS,
     *PROBE_CHECKS,
     *NETWORK_FLOW_CHECKS,
     *DRILL_CHECKS,

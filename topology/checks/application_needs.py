@@ -43,6 +43,8 @@ _KINDS_BY_OPTION: dict[str, tuple[NeedKind, ...]] = {
     "sql_files_applied": ("database",),
     "generated_keys": ("database",),
     "length": ("secret",),
+    "address": ("database", "cache", "bucket"),
+    "owner": ("folder",),
     "name": ("database", "bucket", "folder", "cache", "secret"),
 }
 _DEFAULT_NEED = Need()

@@ -10,6 +10,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from topology.checks.application_programs import find_covering_folder
 from topology.checks.application_rules import list_described_applications
+from topology.checks.containers import find_unknown_volume_files
 from topology.derived.applications import DeclaredApplication
 from topology.derived.calendars import MAX_EXPRESSIONS, CalendarSchedule, evaluate_schedules
 from topology.derived.need_values import list_template_values
@@ -73,7 +74,8 @@ def _check_folders(applications: Sequence[DeclaredApplication], folder: Path, pl
         if not (program and program.files):
             continue
         # Thousands of departments may run the same program, and the result depends only on these inputs.
-        inputs = (program.files, *((one.key, one.kind, one.spec.folder) for one in application.list_needs()))
+        volumes = tuple(source for one in program.containers.values() for source in one.volumes.values())
+        inputs = (program.files, volumes, *((one.key, one.kind, one.spec.folder) for one in application.list_needs()))
         if inputs in checked:
             continue
         checked.add(inputs)
@@ -84,6 +86,8 @@ def _check_folders(applications: Sequence[DeclaredApplication], folder: Path, pl
             yield PROGRAM_FILES.make_finding(places.value(path), path, message, error.fix)
         else:
             yield from check_program_files(application, files, folder / program.files)
+            for volume, message, fix in find_unknown_volume_files(application, files):
+                yield PROGRAM_FILES.make_finding(places.value(volume), volume, message, fix)
 
 
 def check_program_files(

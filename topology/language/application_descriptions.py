@@ -22,6 +22,13 @@ APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
         "A file that is not a Debian package, such as a Java archive. Set exactly one of `url` and `file`.",
         "Debian 软件包之外的制品，如 Java 归档；`url` 与 `file` 须且只能填写一个。",
     ),
+    "Container": Text(
+        "A container that runs on each host of a managed application.", "在托管应用的每台主机上运行的容器。"
+    ),
+    "ContainerImage": Text(
+        "An image in a Docker or OCI archive. Images are never pulled from a registry.",
+        "Docker 或 OCI 归档中的镜像；不会从镜像仓库拉取。",
+    ),
     "Hooks": Text("Commands that run while a program is installed or updated.", "安装或更新程序时执行的命令。"),
     "Hook": Text("A command that runs on an application's host.", "在应用主机上执行的一条命令。"),
     "Job": Text(
@@ -39,6 +46,11 @@ APPLICATION_OBJECT_DESCRIPTIONS: dict[str, Text] = {
 }
 
 _COMMAND = Text("The program and its arguments. It runs without a shell.", "程序及其参数，不经过 shell 执行。")
+_CONTAINER = Text(
+    "Runs the command in a new container with the settings of this one of `containers`. "
+    "Without `command`, it runs the container's own.",
+    "按 `containers` 中该容器的设置新建一个容器来执行命令；省略 `command` 时执行容器自身的命令。",
+)
 _TIMEOUT = Text("The time after which the command is stopped and counts as failed.", "超过该时长即终止命令并视为失败。")
 
 
@@ -190,6 +202,16 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "The events that a `cache` publishes, as for Redis's `notify-keyspace-events`. Spring Session needs `Egx`.",
             "`cache` 发布的事件，格式同 Redis 的 `notify-keyspace-events`；Spring Session 需要 `Egx`。",
         ),
+        "address": Text(
+            "The name and port, such as `db:5432`, at which containers reach a `database`, `cache` or `bucket` "
+            "without needing TLS. The host adds it.",
+            "容器访问 `database`、`cache` 或 `bucket` 所用的名称与端口（如 `db:5432`）；容器无须使用 TLS，由主机加密。",
+        ),
+        "owner": Text(
+            "The numeric user that owns a `folder` in containers. Default: their user or, if that is root, "
+            "the owner of the volume's path in the image.",
+            "`folder` 在容器中的属主（数字 UID）。默认为容器的用户；该用户为 root 时，取镜像中卷路径的属主。",
+        ),
         "length": Text(
             "The number of letters and digits in a generated `secret`; default: 64 hexadecimal digits.",
             "生成的 `secret` 所含字母与数字的个数，默认为 64 位十六进制数字。",
@@ -216,6 +238,10 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "读取渲染后的模板，并执行迁移、定时任务与命令探针的系统用户。",
         ),
         "units": Text("The systemd services that make up the program.", "构成该程序的 systemd 服务。"),
+        "containers": Text(
+            "The program's containers, by name. A program needs `units`, `containers` or both.",
+            "程序的容器，按名称列出；`units` 与 `containers` 至少填写一项。",
+        ),
         "start_timeout": Text("How long the program may take to become ready.", "等待程序就绪的超时时间。"),
         "hooks": Text("Commands that run during installation and updates.", "安装与更新时执行的命令。"),
         "jobs": Text("Scheduled commands. They need a database.", "定时任务；需要数据库。"),
@@ -231,6 +257,47 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "unpack": Text("Whether the artifact is an archive to unpack into `to`.", "是否为须解压到 `to` 的归档文件。"),
     },
+    "Container": {
+        "image": Text("The container's image.", "容器的镜像。"),
+        "entrypoint": Text(
+            "Replaces the image's entrypoint, and discards the image's command.", "替代镜像的入口点，并忽略镜像的命令。"
+        ),
+        "command": Text("Replaces the image's command. It is not a template.", "替代镜像的命令；它不是模板。"),
+        "environment": Text(
+            "Environment variables. Each value is a template, such as `{{ db.password }}`.",
+            "环境变量；每个值都是模板，如 `{{ db.password }}`。",
+        ),
+        "user": Text("Replaces the image's user, as USER or USER:GROUP.", "替代镜像的用户，写作 用户 或 用户:组。"),
+        "working_dir": Text("Replaces the image's working directory.", "替代镜像的工作目录。"),
+        "aliases": Text(
+            "Other host names, besides its own, at which the application's containers reach this one.",
+            "除容器名之外，本应用的其他容器访问该容器所用的主机名。",
+        ),
+        "after": Text("The containers that start before this one.", "先于该容器启动的容器。"),
+        "start": Text(
+            "`false` for a container that only hooks and jobs use.", "仅供钩子和定时任务使用的容器请设为 `false`。"
+        ),
+        "stop_timeout": Text(
+            "How long the container may take to stop before it is killed.", "等待容器停止的时间，超时即强制终止。"
+        ),
+        "volumes": Text(
+            "For each path in the container: a `folder` under `needs`; `scratch` for local files that may be lost, "
+            "or `scratch:NAME` to share them among containers; or a read-only path of `program.files`.",
+            "容器内各路径的来源：`needs` 中的 `folder`；可以丢失的本地文件 `scratch`"
+            "（写作 `scratch:名称` 可在容器间共享）；或 `program.files` 中的只读路径。",
+        ),
+    },
+    "ContainerImage": {
+        "file": Text(
+            "The path of the archive, relative to the topology. It may be compressed with gzip.",
+            "归档相对于拓扑文件的路径；可以用 gzip 压缩。",
+        ),
+        "sha256": Text("The SHA-256 checksum of the archive.", "归档的 SHA-256 校验和。"),
+        "name": Text(
+            "The image's name, such as `vendor/app:1.2`; required only if the archive has several images.",
+            "镜像名称（如 `vendor/app:1.2`）；归档中有多个镜像时才须填写。",
+        ),
+    },
     "Hooks": {
         "install": Text(
             "Runs as root on each host when the program changes.", "程序变更时，在每台主机上以 root 执行。"
@@ -240,9 +307,10 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "程序的每个版本在全云只以 `user` 执行一次；需要数据库。",
         ),
     },
-    "Hook": {"command": _COMMAND, "timeout": _TIMEOUT},
+    "Hook": {"command": _COMMAND, "container": _CONTAINER, "timeout": _TIMEOUT},
     "Job": {
         "command": _COMMAND,
+        "container": _CONTAINER,
         "timeout": _TIMEOUT,
         "schedule": Text("When the job runs, as a systemd calendar expression.", "执行时间，systemd 日历表达式。"),
     },

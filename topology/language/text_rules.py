@@ -64,8 +64,9 @@ AMBIGUOUS_SCALAR = ValidationRule(
 TEMPLATE_BRACES = ValidationRule(
     "T015",
     Text(
-        "Text that looks like a Jinja template could be evaluated later; only titles may contain it.",
-        "形似模板的文本可能在后续环节被执行；只有标题可以包含。",
+        "Text that looks like a Jinja template could be evaluated later; only titles and a container's environment "
+        "may contain it.",
+        "形似模板的文本可能在后续环节被执行；只有标题和容器的环境变量可以包含。",
     ),
 )
 RECURSIVE = ValidationRule("T016", Text("A value cannot contain itself.", "值不能包含自身。"))

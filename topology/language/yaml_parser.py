@@ -265,23 +265,31 @@ class _DocumentBuilder:
         )
 
     def _check_string(self, value: str, place: Place) -> None:
-        hidden = (
-            INVISIBLE_CHARACTERS.search(value)
-            or ("\n" in value and re.search(r"\n", value))
-            or ("\t" in value and re.search(r"\t", value))
-        )
+        hidden = INVISIBLE_CHARACTERS.search(value)
+        if (
+            not hidden
+            and ("\n" in value or "\t" in value)
+            and not self._in_container("environment", "entrypoint", "command")
+        ):
+            hidden = re.search(r"\n", value) or re.search(r"\t", value)
         if hidden:
             self._add(text_rules.INVISIBLE_CHARACTER, place, *describe_invisible(hidden.group()))
-        if _TEMPLATE.search(value) and not self._in_title():
+        if _TEMPLATE.search(value) and not self._in_title() and not self._in_container("environment"):
             what = Text("this text contains Jinja template braces", "此文本含有 Jinja 模板花括号")
             fix = Text(
-                "use plain text; only titles may contain {{, {% or {#", "只有标题可含 {{、{% 或 {#：请改为普通文本"
+                "use plain text; only titles and a container's `environment` may contain {{, {% or {#",
+                "只有标题和容器的 `environment` 可含 {{、{% 或 {#：请改为普通文本",
             )
             self._add(text_rules.TEMPLATE_BRACES, place, what, fix)
 
     def _in_title(self) -> bool:
         path = self._path()
         return not self._expects_key() and len(path) >= 2 and path[-2] == "title" and path[-1] in {"zh", "en"}
+
+    def _in_container(self, *keys: str) -> bool:
+        """Return whether the next value is an item of one of these keys of a program's container."""
+        path = tuple(self._path())
+        return not self._expects_key() and path[-5:-3] == ("program", "containers") and path[-2] in keys
 
     def _expects_key(self) -> bool:
         frame = self.stack[-1] if self.stack else None

@@ -3,11 +3,12 @@
 from collections.abc import Iterator, Mapping
 from typing import Annotated, Literal
 
-from pydantic import Field, JsonValue, StringConstraints
+from pydantic import BeforeValidator, Field, JsonValue, StringConstraints, WithJsonSchema
 
 from topology.model.extensions import Extension
 from topology.model.rehearsals import DrillConsent
 from topology.model.values import (
+    Argument,
     CommandLine,
     Count,
     Duration,
@@ -23,6 +24,7 @@ from topology.model.values import (
 from topology.model.whole_servers import Protect, ServerId
 
 MAX_NEEDS = 32
+SCRATCH = "scratch"
 HTTP_METHODS = ("get", "post", "put", "patch", "delete")
 _PATH_PART = r"[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}"
 _LOCAL_PART = r"[A-Za-z0-9_\u4e00-\u9fff][A-Za-z0-9._@+\u4e00-\u9fff-]{0,99}"
@@ -53,6 +55,36 @@ Collation = Annotated[
 ]
 KeyspaceEvents = Annotated[str, StringConstraints(pattern=r"^[KE]{1,2}[Ag$lshzxetmn]{1,12}$")]
 ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
+_HOST_NAME = r"[A-Za-z0-9][A-Za-z0-9_.-]{0,62}"
+_CONTAINER_PATH = r"(/\.?[A-Za-z0-9_][A-Za-z0-9._@+-]{0,99}){1,12}"
+ContainerName = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$")]
+HostAlias = Annotated[str, StringConstraints(pattern=rf"^{_HOST_NAME}$")]
+NeedAddress = Annotated[
+    str, StringConstraints(pattern=rf"^{_HOST_NAME}:[1-9][0-9]{{0,4}}$"), Field(examples=["db:5432"])
+]
+ImageName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9._:/-]{0,254}$")]
+ContainerPath = Annotated[str, StringConstraints(pattern=rf"^{_CONTAINER_PATH}$")]
+ContainerUser = Annotated[
+    str,
+    StringConstraints(pattern=r"^[A-Za-z0-9_][A-Za-z0-9_.-]{0,31}(:[A-Za-z0-9_][A-Za-z0-9_.-]{0,31})?$"),
+    Field(examples=["1000:1000", "www-data"]),
+]
+ContainerArguments = Annotated[
+    tuple[Annotated[str, StringConstraints(pattern=r"^[^\u0000]*$", max_length=10_000)], ...], Field(max_length=100)
+]
+VariableName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z_][A-Za-z0-9_.-]{0,199}$")]
+VariableTemplate = Annotated[
+    str,
+    StringConstraints(pattern=r"^[^\u0000]*$", max_length=10_000),
+    BeforeValidator(lambda value: str(value) if type(value) is int else value),
+    WithJsonSchema({"type": ["string", "integer"], "examples": ["{{ db.password }}"]}),
+]
+VolumeSource = Annotated[
+    str,
+    StringConstraints(pattern=rf"^([a-z][a-z0-9_]{{0,30}}|{SCRATCH}:[a-z0-9][a-z0-9_-]{{0,39}}|{_CONTAINER_PATH})$"),
+    Field(examples=["uploads", SCRATCH, f"{SCRATCH}:static", "/etc/vendor/app.conf"]),
+]
+"""A folder under `needs`; scratch space, which containers share if it has a name; or a path in `program.files`."""
 
 
 class Need(Strict):
@@ -83,6 +115,8 @@ class Need(Strict):
     generated_keys: Annotated[bool, Field(strict=True)] = True
     keyspace_events: KeyspaceEvents | None = None
     length: Annotated[int, Field(ge=8, le=1024, strict=True)] | None = None
+    address: NeedAddress | None = None
+    owner: Annotated[int, Field(ge=0, le=2**31 - 1, strict=True)] | None = None
 
     @property
     def service(self) -> str | None:
@@ -109,10 +143,41 @@ class Artifact(Strict):
     unpack: Annotated[bool, Field(strict=True)] = False
 
 
-class Hook(Strict):
-    """A command that runs on an application's host, and is stopped after `timeout`."""
+class ContainerImage(Strict):
+    """An image in a Docker or OCI archive, whose `file` is relative to the topology. `name` selects among several."""
 
-    command: CommandLine
+    file: RelativePath
+    sha256: Checksum
+    name: ImageName | None = None
+
+
+class Container(Strict):
+    """A container of a managed application. An omitted `entrypoint`, `command`, `user` or `working_dir` is the image's.
+
+    With `start: false` it runs only for the hooks and jobs that name it.
+    """
+
+    image: ContainerImage
+    entrypoint: ContainerArguments | None = None
+    command: ContainerArguments = ()
+    environment: Annotated[Mapping[VariableName, VariableTemplate], Field(max_length=300)] = {}
+    user: ContainerUser | None = None
+    working_dir: ContainerPath | None = None
+    aliases: Annotated[tuple[HostAlias, ...], Field(max_length=16)] = ()
+    after: Annotated[tuple[ContainerName, ...], Field(max_length=16)] = ()
+    start: Annotated[bool, Field(strict=True)] = True
+    stop_timeout: Duration = 10
+    volumes: Annotated[Mapping[ContainerPath, VolumeSource], Field(max_length=32)] = {}
+
+
+class Hook(Strict):
+    """A command that runs on an application's host or in a new `container`, and is stopped after `timeout`.
+
+    Only a hook with a `container` may omit `command`, and then runs the container's own.
+    """
+
+    command: Annotated[tuple[Argument, ...], Field(max_length=32)] = ()
+    container: ContainerName | None = None
     timeout: Duration = 600
 
 
@@ -130,7 +195,7 @@ class Job(Hook):
 
 
 class Program(Strict):
-    """The software of a managed application: the packages, files and systemd units that govcloud installs and runs.
+    """The software of a managed application: the packages, files, systemd units and containers that govcloud runs.
 
     `files` is a folder (relative to the topology) that mirrors the host's root directory.
     """
@@ -140,7 +205,8 @@ class Program(Strict):
     artifacts: Annotated[tuple[Artifact, ...], Field(max_length=20)] = ()
     files: RelativePath | None = None
     user: Login = "application"
-    units: Annotated[tuple[UnitName, ...], Field(min_length=1, max_length=16)]
+    units: Annotated[tuple[UnitName, ...], Field(max_length=16)] = ()
+    containers: Annotated[Mapping[ContainerName, Container], Field(max_length=16)] = {}
     start_timeout: Duration = 180
     hooks: Hooks = Hooks()
     jobs: Annotated[Mapping[Name, Job], Field(max_length=32)] = {}

@@ -35,7 +35,7 @@ KEYS_WITHOUT_CASE = {
     # Display text, and the entries that explain something to reviewers.
     "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves internal_domains",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
-    "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
+    "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*", "Container": "*", "ContainerImage": "*",
     "ProbeStep": "get post put patch delete sql command cache headers body json_body form files keep contains missing",
     "ProbeUpload": "*",
     "Probe": "headers login cleanup timeout encoding",
@@ -45,7 +45,7 @@ KEYS_WITHOUT_CASE = {
     "Receiver": "language mail", "Mail": "*", "Service": "ttl mysql volume_type", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
     "Opening": "protocol",
     # The last four describe the program. A changed length and an appended file have tests of their own.
-    "Need": "secret application cache memory_mb sql_files sql_files_applied generated_keys keyspace_events length",
+    "Need": "secret application cache memory_mb sql_files sql_files_applied generated_keys keyspace_events length address owner",
     # These have their cases in test_application_clients.py and test_whole_servers.py.
     "Application": "clients servers site protect", "Protect": "*", "Ceph": "*", "Movers": "*",
     # These have their cases in test_mysql_settings_that_the_data_depends_on_cannot_change.

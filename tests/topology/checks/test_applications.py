@@ -123,7 +123,7 @@ PROGRAMS: list[tuple[dict[str, Any], str]] = [
     ({"notes.program.units": ["govcloud-application.service"]}, "T391 notes.program.units.0"),
     ({"notes.program.units": ["a.service", "a.service"]}, "T391 notes.program.units.1"),
     ({"notes.program.units": ["notes"]}, "T109 notes.program.units.0"),
-    ({"notes.program.units": []}, "T113 notes.program.units"),
+    ({"notes.program.units": []}, "T470 notes.program"),
     ({"notes.program.hooks.install": {**HOOK, "timeout": "0s"}}, "T122 notes.program.hooks.install.timeout"),
 ]
 PROBES: list[tuple[dict[str, Any], str]] = [
