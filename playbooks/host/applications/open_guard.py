@@ -14,13 +14,14 @@ import stat
 import struct
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from http.client import HTTPResponse
 from pathlib import Path
 from threading import Thread, get_native_id
 
 from playbooks.host.applications.bucket import Bucket
+from playbooks.host.applications.folder_views import FolderViews, read_details
 from playbooks.host.applications.write_turns import WriteTurns, read_open_flags
 from playbooks.host.folder_protocol import (
     APPEND_HEADER,
@@ -47,7 +48,7 @@ class OpenGuard:
     """Guards the folder mounted at `path`. `writer` is the name with which this host's mount signs its writes."""
 
     def __init__(self, path: Path, bucket: Bucket, writer: str) -> None:
-        self._prefix, self._bucket, self._writer = f"{path.parent.resolve() / path.name}/", bucket, writer
+        self._views, self._bucket, self._writer = FolderViews(path), bucket, writer
         self._versions, self._by_name = dict[int, str](), dict[str, str]()
         """The version of each file just before its last open, by its inode and by the name that it had then."""
         self._appended: set[str] = set()
@@ -74,19 +75,19 @@ class OpenGuard:
         is_allowed, path, inode = False, "", 0
         try:
             link = Path(f"/proc/self/fd/{descriptor}")
-            path, inode, is_empty = str(link.readlink()), _read_details(link)[0], _is_empty(descriptor)
+            path, inode, is_empty = str(link.readlink()), read_details(link)[0], _is_empty(descriptor)
             # This closes the guard's own open of the file. The number must stay in use until the answer is written.
             os.dup2(unopened := os.open(link, os.O_PATH), descriptor)
             os.close(unopened)
-            if path.startswith(self._prefix) and thread not in self._own_threads:
-                name, flags = path.removeprefix(self._prefix), read_open_flags(thread)
+            if thread not in self._own_threads:
+                name, flags = self._views.find_name(link, thread), read_open_flags(thread)
                 if is_writer := bool(flags & os.O_ACCMODE):
                     self._turns.take(inode, link, thread)
                 self._await_current(name, link, inode, is_empty=is_empty, is_writer=is_writer)
                 if is_writer:
                     (self._appended.add if flags & os.O_APPEND else self._appended.discard)(name)
             is_allowed = True
-        except (TimeoutError, FileExistsError, UnicodeError) as error:
+        except (TimeoutError, FileExistsError, FileNotFoundError, UnicodeError) as error:
             print(f"Refused to open {path!r}: {error}.", file=sys.stderr)
         finally:
             self._turns.renew(inode, thread, is_opened=is_allowed)
@@ -101,7 +102,7 @@ class OpenGuard:
         """
         may_be_new = is_empty
         if max(len(self._versions), len(self._by_name)) >= MAX_REMEMBERED:
-            held = list(self._list_open_files())
+            held = list(self._views.list_open_files())
             self._versions = {one: self._versions.get(one, NO_VERSION) for one, _, _ in held}
             self._by_name = {one: self._by_name.get(one, NO_VERSION) for _, one, _ in held}
             self._appended.intersection_update(self._by_name)
@@ -151,21 +152,7 @@ class OpenGuard:
         return self._bucket.upload(name, headers, (), REQUEST_SECONDS)
 
     def _is_open(self, inode: int, *, for_writing: bool = False) -> bool:
-        return any(held == inode and (writes or not for_writing) for held, _, writes in self._list_open_files())
-
-    def _list_open_files(self) -> Iterator[tuple[int, str, bool]]:
-        """Yield the inode, name and write access of each open or mapped file, without asking s3fs."""
-        for process in Path("/proc").glob("[0-9]*"):
-            with suppress(OSError):
-                for link in (process / "fd").iterdir():
-                    with suppress(OSError):
-                        if (path := str(link.readlink())).startswith(self._prefix):
-                            inode, flags = _read_details(link)
-                            if not flags & os.O_PATH:
-                                yield inode, path.removeprefix(self._prefix), bool(flags & os.O_ACCMODE)
-                for line in (process / "maps").read_text(errors="replace").splitlines():
-                    if self._prefix in line:
-                        yield int(line.split()[4]), line.partition(self._prefix)[2], line.split()[1] == "rw-s"
+        return any(held == inode and (writes or not for_writing) for held, _, writes in self._views.list_open_files())
 
 
 def _repeat_request(send: Callable[[], HTTPResponse]) -> HTTPResponse:
@@ -186,13 +173,6 @@ def _is_empty(descriptor: int) -> bool:
         return not os.fstat(descriptor).st_size
     except OSError:  # another host has deleted the file
         return False
-
-
-def _read_details(link: Path) -> tuple[int, int]:
-    """Return the inode and the flags of a descriptor in /proc."""
-    details = (link.parent.with_name("fdinfo") / link.name).read_text()
-    inode, flags = (details.partition(f"\n{key}:")[2].split()[0] for key in ("ino", "flags"))
-    return int(inode), int(flags, 8)
 
 
 def _watch_opens(path: Path) -> int:

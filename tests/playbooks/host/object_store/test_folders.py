@@ -70,6 +70,34 @@ def test_a_new_open_waits_for_a_reader_of_the_old_content(mounts: tuple[Path, Pa
         assert waiting.result() == "fee=2500\n"
 
 
+@pytest.mark.parametrize("part", ["", "/scans"])
+def test_a_folder_at_another_path_is_guarded(mounts: tuple[Path, Path], tmp_path: Path, part: str) -> None:
+    """A container has its own mounts. Its opens must wait, and make others wait, as those at the folder's path do."""
+    here, there = mounts
+    (here / "scans").mkdir()
+    (here / "scans/fees").write_text("fee=100\n")
+    (view := tmp_path / "other place").mkdir()
+    script = 'mount --bind "$1" "$2"; exec 3<"$3"; cat <&3; read _; cat "$3" || echo refused; exec 3<&-; cat "$3"'
+    argv = [
+        "unshare",
+        "--mount",
+        "sh",
+        "-ec",
+        script,
+        "sh",
+        f"{there}{part}",
+        view,
+        f"{view}{'/scans/fees'.removeprefix(part)}",
+    ]
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as container:
+        assert container.stdout.readline() == "fee=100\n"
+        (here / "scans/fees").write_text("fee=2500\n")
+        with pytest.raises(PermissionError):
+            (there / "scans/fees").read_text()
+
+        assert container.communicate("\n", timeout=60)[0] == "refused\nfee=2500\n"
+
+
 def test_a_reader_never_gets_parts_of_two_versions(mounts: tuple[Path, Path]) -> None:
     """The unread part of the old content is gone. A host's own change does not fail its readers."""
     here, there = mounts
