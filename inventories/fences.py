@@ -26,9 +26,17 @@ table inet {table} {{
     meta nfproto ipv4 ip daddr {networks} ip protocol tcp reject with tcp reset
     ip daddr {networks} drop
   }}
+  chain forward {{ type filter hook forward priority {first}; policy accept;
+    ip saddr {networks} drop
+    meta nfproto ipv4 ip daddr {networks} ip protocol tcp reject with tcp reset
+    ip daddr {networks} drop
+  }}
 }}
 """
-"""The nftables script that blocks a site's networks. SSH stays open, so that any operator can remove the block."""
+"""The nftables script that blocks a site's networks. SSH stays open, so that any operator can remove the block.
+
+Forwarded packets are those of an application's containers.
+"""
 
 
 def site_networks(hosts: HostRegistry) -> dict[str, tuple[IPv4Network, ...]]:
