@@ -1,5 +1,6 @@
 """Ansible variables for the hosts of a department's managed application: its program, needs and local proxy ports."""
 
+import json
 from base64 import b64encode
 from typing import Any
 
@@ -18,15 +19,17 @@ from topology.derived.applications import (
     find_application,
     find_dns_service,
 )
+from topology.derived.containers import list_runtime_packages
 from topology.derived.service_kind import get_kind_spec
 from topology.derived.timings import DNS_CHECK_SECONDS
 from topology.kinds import object_store
 from topology.language.time_zones import add_time_zone, has_time_zone
 from topology.model import Cloud, SiteRole
-from topology.model.applications import Hook, Probe, Program
+from topology.model.applications import Container, Hook, Probe, Program
 
 ROLES = ("application",)
 DATA = DataDirectory("/var/lib/application", ("govcloud-application",))
+COMMAND = "/usr/local/sbin/govcloud-application"
 NEEDS_TIMEOUT_S = 120
 """How long a deployment waits for a database or an object store that the application needs."""
 
@@ -82,7 +85,10 @@ def _describe_program(cloud: Cloud, program: Program, folder: ProgramFolder | No
     if folder is None:
         folder = ProgramFolder(error=f"{program.files} was not loaded" if program.files else "")
     hooks = {"install": program.hooks.install, "migrate": program.hooks.migrate}
+    containers = {name: _describe_container(name, container) for name, container in program.containers.items()}
     return {
+        # Any new key would restart the programs that have no containers.
+        **({"containers": containers, "runtime_packages": list(list_runtime_packages(program))} if containers else {}),
         "packages": list(program.packages),
         "debconf": list(program.debconf),
         "artifacts": [{"sha256": one.sha256, "to": one.to, "unpack": one.unpack} for one in program.artifacts],
@@ -98,17 +104,34 @@ def _describe_program(cloud: Cloud, program: Program, folder: ProgramFolder | No
         ],
         "files_error": folder.error,
         "user": program.user,
-        "units": list(program.units),
+        "units": [*program.units, *(one["unit"] for one in containers.values() if one["unit"])],
         "start_timeout": program.start_timeout,
-        "hooks": {name: _describe_hook(hook) for name, hook in hooks.items() if hook},
+        "hooks": {name: _describe_hook(name, hook) for name, hook in hooks.items() if hook},
         "jobs": {
-            name: {**_describe_hook(job), "schedule": _build_calendar(cloud, job.schedule)}
+            name: {**_describe_hook(f"job-{name}", job), "schedule": _build_calendar(cloud, job.schedule)}
             for name, job in program.jobs.items()
         },
     }
 
 
-def _describe_hook(hook: Hook) -> dict[str, Any]:
+def _name_container_unit(name: str) -> str:
+    return f"govcloud-container-{name}.service"
+
+
+def _describe_container(name: str, container: Container) -> dict[str, Any]:
+    return container.model_dump(mode="json", exclude={"image", "start"}) | {
+        "sha256": container.image.sha256,
+        "image_name": container.image.name or "",
+        "unit": _name_container_unit(name) if container.start else "",
+        "after": list(map(_name_container_unit, container.after)),
+        "stop_timeout": container.stop_timeout,
+    }
+
+
+def _describe_hook(name: str, hook: Hook) -> dict[str, Any]:
+    if hook.container:
+        command = [COMMAND, "container", hook.container, f"--task={name}", f"--argv={json.dumps(hook.command)}"]
+        return {"command": command, "timeout": hook.timeout, "user": "root"}
     return {"command": list(hook.command), "timeout": hook.timeout}
 
 
@@ -168,7 +191,7 @@ def _list_servers(
 
 def _describe_need(cloud: Cloud, need: ResolvedNeed, upstreams: list[dict[str, Any]]) -> dict[str, Any]:
     described: dict[str, Any] = {"key": need.key, "kind": need.kind}
-    options = {"sql_files", "sql_files_applied", "length"}
+    options = {"sql_files", "sql_files_applied", "length", "address", "owner"}
     described |= need.spec.model_dump(mode="json", include=options, exclude_defaults=True)
     for upstream in upstreams:
         if (upstream["kind"], upstream["name"]) == _identify_upstream(need):

@@ -12,6 +12,7 @@ from operations.isolated_failover.hosts import IsolatedHosts
 from operations.isolated_failover.plan import IsolatedFailoverPlan, PlannedTestServer
 from operations.isolated_failover.roles import REPOSITORY, read_role_packages
 from operations.isolated_failover.streams import HostCommand, send_files
+from topology.derived.containers import list_bundled_artifacts, list_runtime_packages
 from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
 
@@ -87,7 +88,7 @@ def _list_installation_steps(
         engines = (get_cache_engine(cloud, need) for need in application.list_needs("cache"))
         program, caches = application.spec.program, dict.fromkeys(name for one in engines for name in one.PACKAGES)
         drivers = (get_database_engine(cloud, str(need.service)).DRIVER for need in application.list_needs("database"))
-        agent = (*read_role_packages("application"), *drivers)
+        agent = (*read_role_packages("application"), *drivers, *list_runtime_packages(program))
         own = [(*BASE_PACKAGES, *caches), agent, tuple(program.packages if program else ())]
     return [*filter(None, own), *([read_role_packages("disk")] if cloud.services[copy.service].volume_gb else [])]
 
@@ -123,6 +124,6 @@ def _list_other_files(
             "/etc/govcloud/requirements.sums": sha256(pinned.read_bytes()).hexdigest(),
         }
     programs = [one.spec.program for one in plan.applications if one.name == copy.service and one.spec.program]
-    artifacts = [one for program in programs for one in program.artifacts]
+    artifacts = [one for program in programs for one in list_bundled_artifacts(program)]
     artifacts += get_kind_spec(cloud.services[copy.service].kind).downloads(cloud, copy.service)
     return place((bundle / "artifacts" / one.sha256 for one in artifacts), bundle)

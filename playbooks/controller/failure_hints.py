@@ -39,6 +39,21 @@ _APPLICATION_FIXES = {
         "check its `sha256`, `to` and `unpack`, update the bundle (`govcloud bundle PATH`), then deploy again",
         "请核对该制品的 `sha256`、`to` 和 `unpack`，更新软件包（`govcloud bundle PATH`）后重新部署",
     ),
+    "image": Text(
+        "check the container's `image` and `user`, update the bundle (`govcloud bundle PATH`), then deploy again; "
+        "the installed program is unchanged",
+        "请核对该容器的 `image` 和 `user`，更新软件包（`govcloud bundle PATH`）后重新部署；程序未被改动",
+    ),
+    "volume": Text(
+        "correct the container's `volumes`, where each path is a `folder` under `needs` or `scratch`, then deploy "
+        "again; the installed program is unchanged",
+        "请修正该容器的 `volumes`（每个路径须为 `needs` 中的 `folder` 或 `scratch`）后重新部署；程序未被改动",
+    ),
+    "disk": Text(
+        "free space on the host, or raise the template's `disk_gb`, then deploy again; "
+        "the installed program is unchanged",
+        "请清理该主机的磁盘，或调大模板的 `disk_gb` 后重新部署；程序未被改动",
+    ),
     "package": Text(
         "check `program.packages` and `program.debconf`, update the bundle (`govcloud bundle PATH`), then deploy again",
         "请核对 `program.packages` 和 `program.debconf`，更新软件包（`govcloud bundle PATH`）后重新部署",

@@ -18,6 +18,7 @@ from stacks.store.folder import LOCAL_ONLY_NAMES, TEMPORARY_SUFFIXES
 from topology.addressing.ledger import ledger_path
 from topology.changes.defaults import DEFAULTS_VERSION, ChangedDefault, list_changed_defaults
 from topology.derived.applications import list_applications
+from topology.derived.containers import list_bundled_artifacts
 from topology.derived.program_files import read_program_files
 from topology.language.read_once import read_optional_file
 from topology.language.source import LEDGER_SUFFIX, read_sources
@@ -112,7 +113,7 @@ def collect_topology_files(workspace: Workspace) -> tuple[dict[str, bytes], dict
     for application in list_applications(workspace.cloud):
         if program := application.spec.program:
             files |= {f"{program.files}/{one.source_name}": one.content for one in read_program_files(folder, program)}
-            artifacts |= {artifact.file for artifact in program.artifacts if artifact.file}
+            artifacts |= {artifact.file for artifact in list_bundled_artifacts(program) if artifact.file}
     omitted = {}
     for name in (name for name in images | artifacts if (folder / name).is_file()):
         # A department's link could lead to any file of the controller.

@@ -49,8 +49,11 @@ def _find_port_conflicts(_cloud: Cloud, application: DeclaredApplication) -> Ite
         _list_local_ports("cache", len(application.list_needs("cache"))),
         Text("the local proxy for caches", "缓存的本机代理"),
     )
-    for ports, user in (*PLATFORM_PORTS, caches) if application.is_managed and port else ():
-        if port in ports:
+    program = application.spec.program
+    # Containers have their own network, which has only the local proxies.
+    is_contained = program and any(container.start for container in program.containers.values())
+    for ports, user in (*PLATFORM_PORTS, caches) if program and port else ():
+        if port in ports and (ports.start in FIRST_LOCAL_PORTS.values() or not is_contained):
             message = Text(f"port {port} is reserved for {user.en}", f"端口 {port} 已保留给{user.zh}")
             fix = Text(
                 f"let the program listen on another port, such as 8080; clients still connect to {HTTPS_PORT}",

@@ -7,6 +7,7 @@ from pathlib import PurePosixPath
 from govcloud.text import Text
 from topology.checks.application_rules import build_application_check
 from topology.derived.applications import FIRST_LOCAL_PORTS, DeclaredApplication
+from topology.derived.containers import MAX_STOP_TIMEOUT_S
 from topology.derived.need_values import list_template_values
 from topology.derived.program_files import ProgramFile
 from topology.diagnostics.rules import Path, Problem
@@ -39,6 +40,13 @@ def _find_unrunnable_parts(_cloud: Cloud, application: DeclaredApplication) -> I
             message = Text("this has nothing to run", "此项没有可执行的内容")
             yield Problem(path, message, Text("add `command` or `container`", "请添加 `command` 或 `container`"))
     for path, _, container in _list_containers(application):
+        if container.stop_timeout > MAX_STOP_TIMEOUT_S:
+            message = Text(
+                f"a program is killed if it needs more than {MAX_STOP_TIMEOUT_S} s to stop",
+                f"程序停止的时间超过 {MAX_STOP_TIMEOUT_S} 秒即被强制终止",
+            )
+            fix = Text(f"write at most {MAX_STOP_TIMEOUT_S}s", f"请最多填写 {MAX_STOP_TIMEOUT_S}s")
+            yield Problem((*path, "stop_timeout"), message, fix)
         for index, other in ((index, other) for index, other in enumerate(container.after) if other not in started):
             message = Text(f"the program starts no container {other}", f"该程序不会启动名为 {other} 的容器")
             fix = Text("list only containers without `start: false`", "请只列出未设置 `start: false` 的容器")
@@ -128,8 +136,8 @@ CONTAINER_CHECKS = (
     build_application_check(
         "T470",
         Text(
-            "A program starts a unit or a container, and its hooks, jobs and start order name existing containers.",
-            "程序须启动至少一个服务或容器，且钩子、定时任务与启动顺序只引用已有的容器。",
+            "A program starts a unit or a container, can stop in time, and names only containers that it has.",
+            "程序须启动至少一个服务或容器，能及时停止，且只引用已有的容器。",
         ),
         _find_unrunnable_parts,
     ),

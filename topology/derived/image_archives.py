@@ -41,8 +41,10 @@ def normalize_image_name(name: str) -> str:
     return name if ":" in name.rpartition("/")[2] else f"{name}:latest"
 
 
-def read_image_archive(path: Path, where: str = "") -> tuple[ArchivedImage, ...]:
-    """Return the images in an archive, which may be compressed with gzip. `where` is its place in error messages.
+def read_image_archive(path: Path, where: str = "", shown: str = "") -> tuple[ArchivedImage, ...]:
+    """Return the images in an archive, which may be compressed with gzip.
+
+    Errors call it `shown`, and give `where` as its place. Both default to the path.
 
     Raises:
         InputInvalid: the file is unreadable, truncated, or not an image archive.
@@ -66,7 +68,8 @@ def read_image_archive(path: Path, where: str = "") -> tuple[ArchivedImage, ...]
         reason = Text(f"is incomplete: it lacks {error.args[0]!r:.100}", f"不完整：缺少 {error.args[0]!r:.100}")
     except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         reason = Text("has a malformed manifest", "的镜像清单格式有误")
-    what = Text(f"the image archive {path.name} {reason.en}", f"镜像归档 {path.name} {reason.zh}")
+    shown = shown or path.name
+    what = Text(f"the image archive {shown} {reason.en}", f"镜像归档 {shown} {reason.zh}")
     fix = Text(
         "copy the file again, or ask the vendor for the output of `docker save`, not of `docker export`",
         "请重新复制该文件，或请供应商提供 `docker save`（而非 `docker export`）的输出",

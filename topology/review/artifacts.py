@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.containers import build_image_artifact, list_bundled_artifacts
 from topology.diagnostics.rules import Problem
 from topology.model import Cloud
 from topology.model.applications import Artifact
@@ -49,7 +50,7 @@ def read_artifact_checksums(cloud: Cloud, folder: Path) -> dict[str, str]:
     Missing files are omitted, because only the machine that builds the offline bundle needs all of them.
     """
     programs = (one.spec.program for one in list_applications(cloud))
-    names = {one.file for program in programs if program for one in program.artifacts if one.file}
+    names = {one.file for program in programs for one in list_bundled_artifacts(program) if one.file}
     return {name: checksum for name in names if (checksum := _read_checksum(folder, name)) is not None}
 
 
@@ -92,8 +93,8 @@ def _explain_unusable_url(url: str) -> Text | None:
     return None
 
 
-def _review_artifact(artifact: Artifact, actual: str | None) -> Iterator[Problem]:
-    """Yield the problems of one artifact, with paths relative to it. `actual` is the checksum of its file."""
+def _review_source(artifact: Artifact, actual: str | None) -> Iterator[Problem]:
+    """Yield the problems of an artifact's source, with paths relative to it. `actual` is the checksum of its file."""
     if artifact.url and (message := _explain_unusable_url(artifact.url)):
         fix = Text("name the permanent URL of one version, or use `file`", "请填写某一版本的固定 URL，或改用 `file`")
         yield Problem(("url",), message, fix)
@@ -107,6 +108,10 @@ def _review_artifact(artifact: Artifact, actual: str | None) -> Iterator[Problem
     elif not actual and artifact.sha256 in _PLACEHOLDER_CHECKSUMS:
         message = Text("this sha256 is a placeholder, or the checksum of an empty file", "这是占位值，或空文件的校验和")
         yield Problem(("sha256",), message, checksum_fix)
+
+
+def _review_artifact(artifact: Artifact, actual: str | None) -> Iterator[Problem]:
+    yield from _review_source(artifact, actual)
     source = get_source_path(artifact)
     if artifact.unpack and _NOT_AN_ARCHIVE.search(source):
         message = Text("only tar and zip archives can be unpacked", "只有 tar 与 zip 归档可以解压")
@@ -123,6 +128,10 @@ def _find_unusable_artifacts(context: ReviewContext) -> Iterator[Problem]:
         for index, artifact in enumerate(application.spec.program.artifacts if application.spec.program else ()):
             for path, message, fix in _review_artifact(artifact, context.artifact_checksums.get(artifact.file or "")):
                 yield Problem((*application.path, "program", "artifacts", index, *path), message, fix)
+        for name, container in application.spec.program.containers.items() if application.spec.program else ():
+            actual = context.artifact_checksums.get(container.image.file)
+            for path, message, fix in _review_source(build_image_artifact(container), actual):
+                yield Problem((*application.path, "program", "containers", name, "image", *path), message, fix)
 
 
 ARTIFACT_REVIEWS = (

@@ -9,9 +9,10 @@ from pathlib import Path, PurePosixPath
 from govcloud.errors import InputInvalid, OutsideFailed
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.containers import build_image_artifact
 from topology.derived.service_kind import get_kind_spec
 from topology.model import Cloud
-from topology.model.applications import Artifact
+from topology.model.applications import Artifact, Container
 
 ARTIFACTS_FOLDER = "artifacts"
 MAX_ARTIFACT_BYTES = 2 << 30
@@ -25,12 +26,14 @@ class BundleArtifact:
     """A file or archive that an application's program or a service needs and that the offline bundle must contain.
 
     `key` is the artifact's key path in the topology, and `folder` is the directory of the topology file.
+    `container` is set if the artifact is the archive of that container's image.
     """
 
     application: str
     key: str
     spec: Artifact
     folder: Path
+    container: Container | None = None
 
     @property
     def bundle_path(self) -> str:
@@ -53,10 +56,25 @@ def list_artifacts(cloud: Cloud, folder: Path) -> tuple[BundleArtifact, ...]:
         for name, service in cloud.declared_services.items()
         for artifact in get_kind_spec(service.kind).downloads(cloud, name)
     )
-    return of_services + tuple(
-        BundleArtifact(one.name, ".".join((*one.path, "program", f"artifacts[{index}]")), artifact, folder)
+    images = tuple(
+        BundleArtifact(
+            one.name,
+            ".".join((*one.path, "program.containers", name, "image")),
+            build_image_artifact(container),
+            folder,
+            container,
+        )
         for one in list_applications(cloud)
-        for index, artifact in enumerate(one.spec.program.artifacts if one.spec.program else ())
+        for name, container in (one.spec.program.containers.items() if one.spec.program else ())
+    )
+    return (
+        of_services
+        + images
+        + tuple(
+            BundleArtifact(one.name, ".".join((*one.path, "program", f"artifacts[{index}]")), artifact, folder)
+            for one in list_applications(cloud)
+            for index, artifact in enumerate(one.spec.program.artifacts if one.spec.program else ())
+        )
     )
 
 

@@ -18,6 +18,7 @@ from govcloud.text import Text, abbreviate_names
 from playbooks.controller.bundle import locks, sums
 from playbooks.controller.bundle.apt import APT_CONFIG_DIR, Apt
 from playbooks.controller.bundle.artifacts import ARTIFACTS_FOLDER, fetch_artifact
+from playbooks.controller.bundle.images import require_usable_images
 from playbooks.controller.bundle.locks import Pin
 from playbooks.controller.bundle.programs import HOST_ROLES, resolve_program
 from playbooks.controller.bundle.recipe import BundleRecipe
@@ -214,6 +215,7 @@ class _BundleBuilder:
             if not self._ensure_staged(artifact.bundle_path, {artifact.spec.sha256}):
                 fetch_artifact(artifact, self.stage / artifact.bundle_path, self.listen)
                 fetched += 1
+        require_usable_images(self.recipe.artifacts, self.stage, self.recipe.architecture)
         return fetched
 
     def _download_debs(self, stanzas: list[Stanza]) -> int:

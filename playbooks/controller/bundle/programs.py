@@ -7,6 +7,7 @@ from govcloud.errors import InputInvalid
 from govcloud.text import Text
 from playbooks.controller.bundle.apt import Apt, UnresolvablePackages
 from topology.derived.applications import list_applications
+from topology.derived.containers import list_runtime_packages
 from topology.model import Cloud
 
 HOST_ROLES = ("base", "disk", "haproxy", "application", "telemetry")
@@ -25,9 +26,9 @@ class ProgramPackages:
 def list_program_packages(cloud: Cloud, suite: str) -> tuple[ProgramPackages, ...]:
     """Return the package lists of the managed applications whose hosts run this Debian release."""
     return tuple(
-        ProgramPackages(one.name, ".".join((*one.path, "program", "packages")), one.spec.program.packages)
+        ProgramPackages(one.name, ".".join((*one.path, "program", "packages")), names)
         for one in list_applications(cloud)
-        if one.spec.program and one.spec.program.packages
+        if one.spec.program and (names := (*one.spec.program.packages, *list_runtime_packages(one.spec.program)))
         if one.name in cloud.services and cloud.release_of(one.name) == suite
     )
 

@@ -101,7 +101,8 @@ def _build_supervised_host(
     """Start the background checks, and return the supervisor's interfaces to systemd, HAProxy and the lease."""
     proxy = ProxyControl(paths.proxy_socket)
     primaries = PrimaryWatch(partial(find_unreachable_primary, settings, proxy))
-    readiness = BackgroundCheck(lambda: primaries.find_problem() or find_readiness_problem(settings.instance))
+    find_problem = partial(find_readiness_problem, settings.instance, settings.program_address)
+    readiness = BackgroundCheck(lambda: primaries.find_problem() or find_problem())
     needs = BackgroundCheck(partial(find_missing_need, settings, proxy))
     for check in (readiness, needs):
         _start_thread(partial(check.run, stop))

@@ -26,7 +26,7 @@ UNREACHABLE = "this host cannot reach"
 """How the message about an unreachable primary begins."""
 
 
-def find_readiness_problem(instance: Instance) -> str:
+def find_readiness_problem(instance: Instance, address: str = LOOPBACK) -> str:
     """Probe the program's port or readiness path; return why it is not ready, or "" if it is ready.
 
     The text never contains the program's output.
@@ -35,9 +35,9 @@ def find_readiness_problem(instance: Instance) -> str:
         return ""
     try:
         if not instance.ready_path:
-            socket.create_connection((LOOPBACK, instance.port), instance.ready_timeout).close()
+            socket.create_connection((address, instance.port), instance.ready_timeout).close()
             return ""
-        with closing(_connect_to_program(instance)) as connection:
+        with closing(_connect_to_program(instance, address)) as connection:
             headers = {"Host": instance.domain, "X-Forwarded-Proto": "https", "X-Forwarded-For": instance.address}
             connection.request("GET", instance.ready_path, headers=headers | {"User-Agent": "govcloud-application"})
             with connection.getresponse() as response:
@@ -52,12 +52,12 @@ def find_readiness_problem(instance: Instance) -> str:
     return "" if 200 <= response.status < 300 else answer
 
 
-def _connect_to_program(instance: Instance) -> http.client.HTTPConnection:
+def _connect_to_program(instance: Instance, address: str) -> http.client.HTTPConnection:
     if not instance.tls:
-        return http.client.HTTPConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout)
+        return http.client.HTTPConnection(address, instance.port, timeout=instance.ready_timeout)
     # The program's own certificate cannot be verified, and the connection never leaves the host.
     context = create_unverified_context()
-    return http.client.HTTPSConnection(LOOPBACK, instance.port, timeout=instance.ready_timeout, context=context)
+    return http.client.HTTPSConnection(address, instance.port, timeout=instance.ready_timeout, context=context)
 
 
 def is_database_reachable(port: int, engine: str = Need.engine) -> bool:

@@ -54,7 +54,8 @@ def run_job(settings: Settings, name: str) -> int:
 
         def run_command() -> bool:
             store.close()  # the role has few connections to spare
-            result = run_confined(f"job-{name}", job.command, settings.program.user, job.timeout, None, PROGRAM_SLICE)
+            user = job.user or settings.program.user
+            result = run_confined(f"job-{name}", job.command, user, job.timeout, None, PROGRAM_SLICE)
             print(f"The job was killed after {job.timeout} s." if result.is_timed_out else f"Exit code {result.code}.")
             return result.code == 0
 
@@ -88,12 +89,29 @@ def print_cache_key(settings: Settings) -> int:
     return 0
 
 
-def mount_folder(settings: Settings, key: str) -> int:
+def mount_folder(settings: Settings, paths: HostPaths, key: str) -> int:
     from playbooks.host.applications import folders  # noqa: PLC0415 - see the module's docstring
+    from playbooks.host.applications.containers.images import ImageStores  # noqa: PLC0415 - as above
 
     need = next(need for need in settings.needs if need.key == key)
     url, keys = folders.build_store_url(need), (need.name, settings.secrets[key])
-    return folders.run_mount(Path(need.path), url, keys, settings.program.user, settings.instance.host)
+    owner = ImageStores(settings, paths).find_folder_owner(need)
+    return folders.run_mount(Path(need.path), url, keys, settings.program.user, settings.instance.host, owner)
+
+
+def run_container_command(settings: Settings, paths: HostPaths, arguments: argparse.Namespace) -> None:
+    if arguments.command == "container":
+        from playbooks.host.applications.containers.launch import run_container  # noqa: PLC0415 - as above
+
+        run_container(settings, paths, arguments.name, arguments.task, json.loads(arguments.argv))
+    elif arguments.command == "network":
+        from playbooks.host.applications.containers.runtime import start_network  # noqa: PLC0415 - as above
+
+        start_network(settings, paths)
+    else:
+        from playbooks.host.applications.containers.gateway import run_gateway  # noqa: PLC0415 - as above
+
+        run_gateway(settings)
 
 
 def main() -> int:
@@ -107,6 +125,12 @@ def main() -> int:
     commands.add_parser("mount", help="mount a folder (called by its systemd unit)").add_argument("need")
     commands.add_parser("exec", help='run {"argv": [...], "timeout": SECONDS} from stdin as the program\'s user')
     commands.add_parser("cache", help='print the cached value for {"key": KEY, "timeout": SECONDS} from stdin')
+    commands.add_parser("network", help="create the containers' network (called by its systemd unit)")
+    commands.add_parser("gateway", help="serve the needs' addresses to containers (called by its systemd unit)")
+    container = commands.add_parser("container", help="start a container (called by its systemd unit, a hook or a job)")
+    container.add_argument("name")
+    container.add_argument("--task", default="", help="run a separate container under this name, and wait for it")
+    container.add_argument("--argv", default="[]", help="a JSON list that replaces the container's command")
     arguments, paths = parser.parse_args(), HostPaths()
     os.umask(0o022)
     # An exception lets hooks and jobs be killed, and their results be recorded.
@@ -124,7 +148,9 @@ def main() -> int:
 
         run_fence(load_settings(paths.active), paths)
     elif arguments.command == "mount":
-        return mount_folder(load_settings(paths.active), arguments.need)
+        return mount_folder(load_settings(paths.active), paths, arguments.need)
+    elif arguments.command in {"container", "network", "gateway"}:
+        run_container_command(load_settings(paths.active), paths, arguments)
     else:
         return run_deployment_step(paths, arguments.command, arguments.deployment)
     return 0

@@ -8,6 +8,7 @@ from typing import Protocol
 from playbooks.host.applications import mysql, postgresql
 from playbooks.host.applications.records import RecordStore
 from playbooks.host.applications.settings import Need, Settings
+from playbooks.host.applications.wire import StartTls
 
 
 class DatabaseRecords(RecordStore, Protocol):
@@ -32,6 +33,14 @@ class DatabaseEngine(Protocol):
 
     def is_server_responding(self, connection: socket.socket) -> bool:
         """Return whether the server answers on a new connection, without logging in. Raises OSError."""
+
+    def admit_client(
+        self, client: socket.socket, server: socket.socket, password: str, start_tls: StartTls
+    ) -> socket.socket:
+        """Begin a client's session, and return the connection to copy the rest to. Raises OSError.
+
+        TLS is added unless the client asks for it. The client must still log in with its own password.
+        """
 
 
 ENGINES: dict[str, DatabaseEngine] = {"mysql": mysql, "postgresql": postgresql}

@@ -47,10 +47,19 @@ def render_files(settings: Settings) -> list[RenderedFile]:
         try:
             templates[path] = contents[path].decode()
         except UnicodeDecodeError:
-            raise _build_template_error(path, "it is not UTF-8 text") from None
+            raise _build_template_error(f"{path[1:]}.j2", "it is not UTF-8 text") from None
     if templates:
-        contents |= _render_templates(templates, values, settings)
+        rendered = _render_templates({f"{path[1:]}.j2": text for path, text in templates.items()}, values, settings)
+        contents |= zip(templates, rendered.values(), strict=True)
     return [RenderedFile(one.path, contents[one.path], one.is_template, one.is_executable) for one in sources]
+
+
+def render_environment(settings: Settings, container: str) -> dict[str, str]:
+    """Return a container's environment variables. Raises InstallFailed for a faulty template."""
+    variables = settings.program.containers[container].environment
+    templates = {f"for {name} in the container {container}": text for name, text in variables.items()}
+    rendered = _render_templates(templates, build_template_values(settings), settings) if templates else {}
+    return {name: value.decode() for name, value in zip(variables, rendered.values(), strict=True)}
 
 
 def _render_templates(templates: dict[str, str], values: dict[str, Any], settings: Settings) -> dict[str, bytes]:
@@ -71,8 +80,8 @@ def _render_templates(templates: dict[str, str], values: dict[str, Any], setting
     return rendered
 
 
-def _build_template_error(path: str, reason: str) -> InstallFailed:
-    return InstallFailed("template", f"The template {path[1:]}.j2 cannot be rendered: {reason[:300]}")
+def _build_template_error(name: str, reason: str) -> InstallFailed:
+    return InstallFailed("template", f"The template {name} cannot be rendered: {reason[:300]}")
 
 
 def has_content(path: Path, content: bytes) -> bool:

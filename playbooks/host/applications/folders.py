@@ -52,8 +52,8 @@ def open_bucket(settings: Settings, need: Need) -> Bucket:
     return Bucket(build_store_url(need), need.name, settings.secrets[need.key])
 
 
-def build_mount_command(path: Path, url: str, account: pwd.struct_passwd, s3fs_version: tuple[int, ...]) -> list[str]:
-    options = [f"url={url}", f"uid={account.pw_uid}", f"gid={account.pw_gid}", "ahbe_conf=/dev/stdin", *MOUNT_OPTIONS]
+def build_mount_command(path: Path, url: str, owner: tuple[int, int], s3fs_version: tuple[int, ...]) -> list[str]:
+    options = [f"url={url}", f"uid={owner[0]}", f"gid={owner[1]}", "ahbe_conf=/dev/stdin", *MOUNT_OPTIONS]
     if s3fs_version >= FIRST_NEGATIVE_CACHE_VERSION:
         options.append("disable_noobj_cache")
     else:
@@ -61,10 +61,15 @@ def build_mount_command(path: Path, url: str, account: pwd.struct_passwd, s3fs_v
     return ["s3fs", BUCKET, str(path), "-f", "-o", ",".join(options)]
 
 
-def run_mount(path: Path, url: str, keys: tuple[str, str], user: str, host: str) -> int:
-    """Mount a folder, guard its opens, and return s3fs's exit code. systemd is notified when the folder can be used."""
+def run_mount(path: Path, url: str, keys: tuple[str, str], user: str, host: str, uid: int | None = None) -> int:
+    """Mount a folder, guard its opens, and return s3fs's exit code. systemd is notified when the folder can be used.
+
+    The files belong to `user`. With `uid`, a container's user owns them, and `user` can only read them.
+    """
     (relay := Relay(url)).start()
-    command = build_mount_command(path, relay.url, pwd.getpwnam(user), read_s3fs_version())
+    account = pwd.getpwnam(user)
+    owner = (account.pw_uid if uid is None else uid, account.pw_gid)
+    command = build_mount_command(path, relay.url, owner, read_s3fs_version())
     # The access key contains a colon, which s3fs's password file cannot express.
     environment = {"AWS_ACCESS_KEY_ID": keys[0], "AWS_SECRET_ACCESS_KEY": keys[1]}
     s3fs = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment | {"PATH": os.environ["PATH"]})

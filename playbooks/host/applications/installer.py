@@ -13,12 +13,15 @@ from typing import NamedTuple
 from playbooks.host.applications import folders
 from playbooks.host.applications.artifacts import ArtifactInstaller, flush_file_system
 from playbooks.host.applications.checks import find_database_error
+from playbooks.host.applications.containers import runtime
+from playbooks.host.applications.containers.images import ImageStores
 from playbooks.host.applications.databases import DatabaseRecords, open_records
 from playbooks.host.applications.files import (
     InstallRecord,
     RenderedFile,
     has_content,
     install_files,
+    render_environment,
     render_files,
     write_file,
 )
@@ -42,6 +45,7 @@ from playbooks.host.applications.settings import (
     Need,
     Settings,
     compute_digest,
+    load_settings,
 )
 from playbooks.host.applications.sql_files import SQL_TIMEOUT_S, run_sql_files
 from playbooks.host.applications.unit_files import build_agent_units, build_program_units, job_timer_name
@@ -75,6 +79,7 @@ class Installer:
         self.settings, self._paths, self._deployment = settings, paths, deployment
         self.record = InstallRecord(paths)
         self._artifacts = ArtifactInstaller(paths, self.record, settings)
+        self._images = ImageStores(settings, paths)
 
     @cached_property
     def _files(self) -> list[RenderedFile]:
@@ -95,10 +100,17 @@ class Installer:
         return is_changed or self._paths.hold.exists() or self._lacks_migration()
 
     def stage(self) -> None:
-        """Prepare an update without touching the running program: render templates, download packages and artifacts."""
+        """Prepare an update without touching the running program: render templates, fetch all that it installs."""
         assert self._files is not None
         self._artifacts.stage()
         install_packages(self.settings, download_only=True)
+        if containers := self.settings.program.containers:
+            runtime.mask_podman_units()
+            for name in containers:
+                render_environment(self.settings, name)
+            # Updates that were refused must not pile up their images.
+            self._images.remove_unused(*([load_settings(self._paths.active)] if self._paths.active.exists() else []))
+            self._images.stage()
 
     def install(self) -> None:
         """Install the program, then allow the agent to start it.
@@ -109,7 +121,9 @@ class Installer:
         hook_digest = compute_digest(self.settings.version, [sha256(file.content).hexdigest() for file in self._files])
         needs_hook = self._has_changed_inputs() or self.record.get("install_hook") != hook_digest
         self.record.save({"installed": ""} | ({"install_hook": ""} if needs_hook else {}))
+        runtime.retire_containers(self.settings, self._paths, self.record)
         self._retire_units()
+        runtime.install_containers(self.settings, self._paths, self.record)
         self._start_agent()
         install_packages(self.settings)
         account = ensure_user(self.settings.program.user, self._paths.locate(DATA_FOLDER))
@@ -137,6 +151,7 @@ class Installer:
             not all(has_content(self._paths.locate(file.path), file.content) for file in self._files)
             or self._paths.locate(str(VOLUME_REPLACED)).exists()
             or bool(self._artifacts.list_outdated())
+            or not self._images.is_complete()
             or bool(list_missing_packages(self.settings.program.packages))
         )
 
@@ -183,6 +198,8 @@ class Installer:
         install_files(self._paths, self.record, "agent_units", build_agent_units(self.settings), -1)
         run_tool("systemctl", "enable", "--no-reload", AGENT_UNIT, "haproxy.service")
         run_tool("systemctl", "daemon-reload")
+        if self.settings.program.containers:
+            run_tool("systemctl", "restart", runtime.NETWORK_UNIT, runtime.GATEWAY_UNIT)
         apply_proxy(self.settings, self._paths, self.record)
         run_tool("systemctl", "restart", AGENT_UNIT)
 
@@ -235,7 +252,7 @@ class Installer:
                 shown.add(seconds // 10)
                 report_progress(f"running the {name} hook ({seconds:.0f} s of at most {hook.timeout} s)")
 
-        result = run_confined(HOOK_SCOPE, hook.command, user, hook.timeout, show_duration)
+        result = run_confined(HOOK_SCOPE, hook.command, hook.user or user, hook.timeout, show_duration)
         log = self._paths.state / f"{name}-hook.log"
         write_file(log, redact_secrets(result.output, secrets).encode())
         if result.code:

@@ -6,6 +6,7 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
+from playbooks.host.applications import mysql_login
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, Need, Settings
 from playbooks.host.applications.trust_store import PASSWORD, TRUST_STORE
 
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from playbooks.host.applications.mysql_records import MysqlRecords
 
 SSL_MODE = "VERIFY_IDENTITY"
+admit_client = mysql_login.admit_client
 
 
 def open_records(settings: Settings, need: Need, table: str) -> MysqlRecords:

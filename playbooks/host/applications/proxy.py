@@ -7,6 +7,7 @@ import socket
 from collections.abc import Iterator
 from pathlib import Path
 
+from playbooks.host.applications.containers.network import NAMESPACE
 from playbooks.host.applications.files import InstallRecord, has_content, write_file
 from playbooks.host.applications.processes import run_tool
 from playbooks.host.applications.settings import CA_FILE, LOOPBACK, HostPaths, Settings, Upstream, compute_digest
@@ -82,10 +83,13 @@ def render_proxy_configuration(settings: Settings, paths: HostPaths, certificate
         text += FRONT.format(
             address=f"{instance.address}:{instance.https_port}",
             certificates=" ".join(f"crt {path}" for path in certificates),
-            program=f"{LOOPBACK}:{instance.port}{' ssl verify none' if instance.tls else ''}",
+            program=f"{settings.program_address}:{instance.port}{' ssl verify none' if instance.tls else ''}",
         )
-    lines = (line for upstream in settings.upstreams for line in _render_upstream(upstream, instance.site))
-    return text + "".join(f"{line}\n" for line in lines)
+    for upstream in settings.upstreams:
+        text += "".join(f"{line}\n" for line in _render_upstream(upstream, instance.site))
+        if settings.program.containers:
+            text += f"  bind {LOOPBACK}:{upstream.port} namespace {NAMESPACE}\n"
+    return text
 
 
 def backend_name(upstream: Upstream) -> str:

@@ -6,6 +6,7 @@ import json
 import time
 from typing import Any
 
+from playbooks.host.applications.containers.runtime import update_container_trust
 from playbooks.host.applications.files import has_content, write_file
 from playbooks.host.applications.health import FAILED, READY, STANDBY, Health, fetch_health
 from playbooks.host.applications.installer import LIVE_KEYS, Installer, read_journal
@@ -51,6 +52,8 @@ class Rollout:
         """
         if self._settings.list_needs("database"):
             update_trust_store(self._paths)
+        if self._settings.program.containers:
+            update_container_trust(self._paths)
         is_changed = self._apply_live_settings()
         is_outdated = self._installer.is_outdated()
         if is_outdated:

@@ -17,6 +17,8 @@ CA_FILE = str(TLS / "ca.crt")
 COMMAND = "/usr/local/sbin/govcloud-application"
 DATA_FOLDER = "/var/lib/application"
 LOOPBACK = "127.0.0.1"
+CONTAINER_ADDRESS = "169.254.77.2"
+"""The address at which the host reaches the application's port if a container serves it."""
 REGION = "us-east-1"
 AGENT_UNIT = "govcloud-application.service"
 PROGRAM_SLICE = "govcloud-program.slice"
@@ -53,11 +55,15 @@ class HostPaths:
 
 @dataclass(frozen=True)
 class Hook:
-    """An application's hook (`install`, `migrate`) or scheduled job: its command and its timeout in seconds."""
+    """An application's hook (`install`, `migrate`) or scheduled job: its command and its timeout in seconds.
+
+    `user` is set if the command does not run as the usual user, because it starts a container.
+    """
 
     command: list[str]
     timeout: int
     schedule: str = ""
+    user: str = ""
 
 
 @dataclass(frozen=True)
@@ -78,6 +84,24 @@ class SourceFile:
 
 
 @dataclass(frozen=True)
+class Container:
+    """A container of the program. Only one that the agent starts has a `unit`, and `after` names other units."""
+
+    sha256: str
+    image_name: str
+    unit: str
+    after: list[str]
+    entrypoint: list[str] | None
+    command: list[str]
+    environment: Mapping[str, str]
+    user: str | None
+    working_dir: str | None
+    aliases: list[str]
+    stop_timeout: int
+    volumes: Mapping[str, str]
+
+
+@dataclass(frozen=True)
 class Program:
     """An application's software: its packages, artifacts, files, systemd units, hooks and jobs.
 
@@ -94,6 +118,8 @@ class Program:
     start_timeout: int
     hooks: Mapping[str, Hook]
     jobs: Mapping[str, Hook]
+    containers: Mapping[str, Container] = field(default_factory=dict)
+    runtime_packages: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -114,6 +140,8 @@ class Need:
     sql_files: Sequence[str] = ()
     length: int = 0
     sql_files_applied: Mapping[str, bool] = field(default_factory=dict, hash=False)
+    address: str = ""
+    owner: int | None = None
 
 
 @dataclass(frozen=True)
@@ -172,6 +200,11 @@ class Settings:
         return [need for need in self.needs if need.kind in kinds]
 
     @property
+    def program_address(self) -> str:
+        """The address of the application's port: that of the containers if the agent starts any."""
+        return CONTAINER_ADDRESS if any(one.unit for one in self.program.containers.values()) else LOOPBACK
+
+    @property
     def lease_database(self) -> str:
         """The database that stores the single-instance lease, as `service/name`; "" if the application has no lease."""
         if not self.is_single_instance:
@@ -181,14 +214,18 @@ class Settings:
 
     @property
     def version(self) -> str:
-        """The program's version: a hash of its packages, artifacts, files, user and hooks in the topology.
+        """The program's version: a hash of its packages, artifacts, files, containers, user and hooks in the topology.
 
         It is the same on every host of one Debian release, and is computed without any secret. The release is included
         because it decides the packages' versions. Debian 12 adds nothing, so that its recorded versions stay valid.
         """
         program = self.document["program"]
         hooks = {name: hook.command for name, hook in self.program.hooks.items()}
-        parts = [program[key] for key in ("packages", "debconf", "artifacts", "files", "user")]
+        parts = [
+            program[key]
+            for key in ("packages", "debconf", "artifacts", "files", "user", "containers")
+            if key in program
+        ]
         release = platform.freedesktop_os_release().get("VERSION_ID")
         return compute_digest(parts, hooks, *([] if release == "12" else [release]))
 
@@ -204,6 +241,7 @@ def parse_settings(document: Mapping[str, Any]) -> Settings:
         "files": [SourceFile(**file) for file in program["files"]],
         "hooks": {name: Hook(**hook) for name, hook in program["hooks"].items()},
         "jobs": {name: Hook(**job) for name, job in program["jobs"].items()},
+        "containers": {name: Container(**one) for name, one in program.get("containers", {}).items()},
     }
     return Settings(
         name=document["name"],

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from playbooks.host.applications.containers.network import NAMESPACE_FILE
+from playbooks.host.applications.containers.runtime import GATEWAY_UNIT, NETWORK_UNIT
 from playbooks.host.applications.files import RenderedFile
 from playbooks.host.applications.folders import folder_unit_name
 from playbooks.host.applications.settings import (
@@ -9,6 +11,7 @@ from playbooks.host.applications.settings import (
     COMMAND,
     DATA_FOLDER,
     PROGRAM_SLICE,
+    Container,
     HostPaths,
     Need,
     Settings,
@@ -52,7 +55,39 @@ def build_agent_units(settings: Settings) -> list[RenderedFile]:
         *(f"BindsTo={AGENT_UNIT}", f"After={AGENT_UNIT}", "[Service]", "Type=notify", f"ExecStart={COMMAND} fence"),
         *("SuccessExitStatus=143", "CPUWeight=1000", "Nice=-10", "OOMScoreAdjust=-1000", "LimitCORE=0"),
     )
-    return [agent, proxy, *([fence] if settings.is_single_instance else [])]
+    network = _build_network_units() if settings.program.containers else []
+    return [agent, proxy, *([fence] if settings.is_single_instance else []), *network]
+
+
+def _build_network_units() -> list[RenderedFile]:
+    network = _build_unit(
+        NETWORK_UNIT,
+        *("[Unit]", "Description=Network of the application's containers", "StartLimitIntervalSec=0"),
+        "# A restart of nftables deletes all rules.",
+        *("After=nftables.service", "PartOf=nftables.service"),
+        *("[Service]", "Type=oneshot", "RemainAfterExit=yes", f"ExecStart={COMMAND} network"),
+    )
+    gateway = _build_unit(
+        GATEWAY_UNIT,
+        *("[Unit]", "Description=Addresses of the containers' needs", "StartLimitIntervalSec=0"),
+        *(f"Wants={NETWORK_UNIT}", f"After={NETWORK_UNIT}"),
+        *("[Service]", "Type=notify", f"ExecStart={COMMAND} gateway", f"NetworkNamespacePath={NAMESPACE_FILE}"),
+        *("Restart=always", "RestartSec=1", "SuccessExitStatus=143", "CPUWeight=1000", "OOMScoreAdjust=-900"),
+        *("LimitCORE=0", "TasksMax=infinity"),
+    )
+    order = ("[Unit]", f"Wants={NETWORK_UNIT} {GATEWAY_UNIT}", f"After={NETWORK_UNIT} {GATEWAY_UNIT}")
+    return [network, gateway, _build_unit("haproxy.service.d/govcloud-containers.conf", *order)]
+
+
+def _build_container_unit(name: str, container: Container) -> RenderedFile:
+    return _build_unit(
+        container.unit,
+        *("[Unit]", f"Description=Container {name}", *(f"After={unit}" for unit in container.after)),
+        *("[Service]", "Type=notify", "NotifyAccess=all", f"ExecStart={COMMAND} container {name}"),
+        f"ExecStop=-/usr/bin/podman stop --ignore {name}",
+        f"ExecStopPost=-/usr/bin/podman rm --force --ignore --time=0 {name}",
+        *("KillMode=mixed", f"TimeoutStopSec={container.stop_timeout + 5}", "SuccessExitStatus=143", "TasksMax=80%"),
+    )
 
 
 def build_program_units(settings: Settings) -> list[RenderedFile]:
@@ -61,6 +96,7 @@ def build_program_units(settings: Settings) -> list[RenderedFile]:
     mounts = map(folder_unit_name, folders)
     bound = " ".join([*([AGENT_UNIT, FENCE_UNIT] if settings.is_single_instance else []), *mounts])
     units = [_build_folder_unit(need) for need in folders]
+    units += [_build_container_unit(name, one) for name, one in settings.program.containers.items() if one.unit]
     units += [
         _build_unit(
             f"{unit}.d/zz-govcloud.conf",

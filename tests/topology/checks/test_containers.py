@@ -13,6 +13,9 @@ CASES: list[tuple[dict[str, Any], str]] = [
     ({f"{WEB}.start": False}, "T470 notes.program"),
     ({"notes.program.hooks.migrate": {}}, "T470 notes.program.hooks.migrate"),
     ({"notes.program.jobs.a": {"container": "x", "schedule": "03:00"}}, "T470 notes.program.jobs.a.container"),
+    ({f"{WEB}.stop_timeout": "2m"}, f"T470 {WEB}.stop_timeout"),
+    ({"notes.port": 443}, ""),
+    ({"notes.port": 15432}, "T387 notes.port"),
     ({f"{WEB}.after": ["tool"]}, f"T470 {WEB}.after.0"),
     ({f"{WEB}.after": ["web"]}, f"T470 {WEB}.after"),
     *(

@@ -3,7 +3,8 @@ application_command: /usr/local/sbin/govcloud-application
 application_packages: >-
   {{ ['haproxy', 'python3-jinja2', 'python3-psycopg', 'tzdata']
      + (['e2fsprogs', 's3fs'] if application_needs | selectattr('kind', 'equalto', 'folder') | list else [])
-     + (['python3-pymysql'] if application_needs | selectattr('engine', 'defined') | list else []) }}
+     + (['python3-pymysql'] if application_needs | selectattr('engine', 'defined') | list else [])
+     + application_program.runtime_packages | default([]) }}
 application_desired:
   name: "{{ application_name }}"
   single_instance: "{{ application_single_instance }}"
