@@ -23,6 +23,9 @@ from playbooks.host.decoding import decode_utf8_or_gbk
 
 PROGRESS_ENTRIES = 200
 MAX_SCRIPT_BYTES = 1 << 20
+MAX_LINK_BYTES = 4095
+RESERVED_SHARE, MAX_RESERVED_BYTES = 0.05, 1 << 30
+"""How much of a file system stays free for logs and for the version that is still running."""
 _DESKTOP_FILE = re.compile(r"__MACOSX|\.DS_Store|\._.*|Thumbs\.db|desktop\.ini")
 _WINDOWS_MODES = (0, 0o666)
 """The modes that archivers record on a file system that has none."""
@@ -31,7 +34,7 @@ _READ_ERRORS = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError
 
 
 class ArchiveRefused(Exception):
-    """An archive is damaged, or has an entry that is not safe to unpack."""
+    """An archive is damaged, is too large for the disk, or has an entry that is not safe to unpack."""
 
 
 @dataclass(frozen=True)
@@ -43,6 +46,7 @@ class ArchiveEntry:
     content: IO[bytes] | None = None
     link: str | None = None
     modified: float | None = None
+    size: int = 0
 
 
 def unpack_archive(archive: Path, folder: Path) -> Path:
@@ -54,6 +58,7 @@ def unpack_archive(archive: Path, folder: Path) -> Path:
     folder.mkdir(parents=True)
     links: dict[Path, str] = {}
     try:
+        _require_free_space(archive, folder)
         for count, entry in enumerate(_read_entries(archive), 1):
             name = PurePosixPath(unicodedata.normalize("NFC", entry.name))  # macOS stores accents separately
             if name.is_absolute() or ".." in name.parts:
@@ -75,6 +80,35 @@ def unpack_archive(archive: Path, folder: Path) -> Path:
     except (*_READ_ERRORS, FileExistsError, IsADirectoryError, NotADirectoryError) as error:
         raise ArchiveRefused(f"it is damaged or inconsistent ({error})") from error
     return _find_top_folder(folder, links)
+
+
+def _require_free_space(archive: Path, folder: Path) -> None:
+    """Raise ArchiveRefused if the entries would fill the file system. Reading ends as soon as that is certain."""
+    disk = os.statvfs(folder)
+    free = disk.f_bavail * disk.f_frsize
+    reserved = min(int(disk.f_blocks * disk.f_frsize * RESERVED_SHARE), MAX_RESERVED_BYTES)
+    advice = "; free some space, or give the server a larger disk"
+    needed, names = 0, set[PurePosixPath]()
+    for count, entry in enumerate(_read_entries(archive), 1):
+        if entry.content:
+            entry.content.close()
+        name = PurePosixPath(entry.name)
+        created = {name, *name.parents} - names
+        names |= created
+        needed += (entry.size // disk.f_frsize + len(created)) * disk.f_frsize
+        if needed > free - reserved:
+            raise ArchiveRefused(
+                f"it needs at least {needed >> 20} MiB, but the disk of {folder.parent} has {free >> 20} MiB free,"
+                f" of which {reserved >> 20} MiB must stay free{advice}"
+            )
+        # A file system without a fixed number of inodes reports none.
+        if disk.f_files and len(names) > disk.f_favail - disk.f_files * RESERVED_SHARE:
+            raise ArchiveRefused(
+                f"it has at least {len(names)} files and folders, which would use up the {disk.f_favail} free inodes"
+                f" on the disk of {folder.parent}{advice}"
+            )
+        if count % PROGRESS_ENTRIES == 0:
+            report_progress(f"measured {count} files")
 
 
 def _find_top_folder(folder: Path, links: dict[Path, str]) -> Path:
@@ -132,7 +166,12 @@ def _read_tar(archive: Path) -> Iterator[ArchiveEntry]:
             if member.isdir() or member.issym():
                 yield ArchiveEntry(name, link=_decode_name(os.fsencode(member.linkname)) if member.issym() else None)
             elif member.isfile() or member.islnk():
-                yield ArchiveEntry(name, member.mode, opened.extractfile(member), modified=member.mtime)
+                content = opened.extractfile(member)
+                # A hard link has no size of its own, and is unpacked as a copy.
+                size = content.seek(0, os.SEEK_END) if content else 0
+                if content:
+                    content.seek(0)
+                yield ArchiveEntry(name, member.mode, content, modified=member.mtime, size=size)
             else:
                 raise ArchiveRefused(f"its entry {member.name!r} is a device or a pipe")
 
@@ -142,9 +181,13 @@ def _read_zip(archive: Path) -> Iterator[ArchiveEntry]:
         for member in opened.infolist():
             name, mode = _read_zip_name(member), member.external_attr >> 16
             if stat.S_ISLNK(mode):
+                if member.file_size > MAX_LINK_BYTES:
+                    raise ArchiveRefused(f"the target of its link {name!r} is too long")
                 yield ArchiveEntry(name, link=_decode_name(opened.read(member)))
             else:
-                yield ArchiveEntry(name, mode, None if name.endswith("/") else opened.open(member))
+                # zipfile returns no more than the declared size, whatever the data expands to.
+                content = None if name.endswith("/") else opened.open(member)
+                yield ArchiveEntry(name, mode, content, size=member.file_size)
 
 
 def _read_zip_name(member: zipfile.ZipInfo) -> str:

@@ -1,5 +1,7 @@
 """Archives from desktop systems unpack to the same names, contents and modes as a clean one."""
 
+import io
+import os
 import struct
 import tarfile
 import zipfile
@@ -86,3 +88,49 @@ def test_unreadable_or_escaping_name_is_refused(tmp_path: Path, name: bytes) -> 
     """No file gets a guessed name."""
     with pytest.raises(ArchiveRefused):
         unpack(write_zip(tmp_path / "a.zip", {name: (b"a", 0)}, system=0))
+
+
+def write_zeros(path: Path, kind: str, megabytes: int) -> None:
+    """Write a small archive that unpacks to this many files of 1 MiB."""
+    if kind == "zip":
+        with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as packed:
+            for number in range(megabytes):
+                packed.writestr(str(number), bytes(1 << 20))
+        return
+    with tarfile.open(path, "w:gz") as archive:
+        for number in range(megabytes):
+            member = tarfile.TarInfo(str(number))
+            if number and kind == "hard links":
+                member.type, member.linkname = tarfile.LNKTYPE, "0"
+            else:
+                member.size = 1 << 20
+            archive.addfile(member, io.BytesIO(bytes(member.size)))
+
+
+def shrink_disk(monkeypatch: pytest.MonkeyPatch, inodes: int = 1000) -> None:
+    """Report a disk of 100 MiB, of which 10 MiB are free."""
+    disk = os.statvfs_result((4096, 4096, 25600, 2560, 2560, inodes, inodes, inodes, 0, 255))
+    monkeypatch.setattr(os, "statvfs", lambda _: disk)
+
+
+@pytest.mark.parametrize("kind", ["zip", "tar", "hard links"])
+def test_archive_that_would_fill_the_disk_is_refused_before_unpacking(tmp_path: Path, monkeypatch, kind: str) -> None:
+    """6 MiB would fit, but not with the reserve of 5 %. 4 MiB do."""
+    shrink_disk(monkeypatch)
+    write_zeros(tmp_path / "large", kind, 6)
+    write_zeros(tmp_path / "small", kind, 4)
+
+    with pytest.raises(ArchiveRefused, match=r"needs at least 5 MiB, .* has 10 MiB free, of which 5 MiB must stay"):
+        unpack_archive(tmp_path / "large", tmp_path / "refused")
+
+    assert list((tmp_path / "refused").iterdir()) == []
+    assert [len(content) for content, _ in unpack(tmp_path / "small").values()] == [1 << 20] * 4
+
+
+def test_archive_that_would_use_up_the_inodes_is_refused(tmp_path: Path, monkeypatch) -> None:
+    """The folders that only the names of files imply count too."""
+    shrink_disk(monkeypatch, inodes=100)
+    archive = write_zip(tmp_path / "a.zip", {b"%d/a/b" % number: (b"", 0) for number in range(40)}, system=3)
+
+    with pytest.raises(ArchiveRefused, match="100 free inodes"):
+        unpack(archive)
