@@ -1,5 +1,6 @@
 """Displays the progress and results of the Ansible plays that configure hosts."""
 
+import re
 import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager
@@ -39,6 +40,8 @@ _VERDICTS = {
 }
 MAX_REPORT_LENGTH = 100
 MAX_TASK_NAME_LENGTH = 48
+MAX_SHOWN_HOOKS = 5
+_HOOK_REPORT = re.compile(r"running the \w+ hook ")
 
 
 class PlayTerminal(ConsoleTerminal):
@@ -107,9 +110,15 @@ def _play_row(play: PlayProgress) -> tuple[Cell, ...]:
 
 
 def _describe_progress(play: PlayProgress) -> str:
-    """Return the first host's progress message and the number of other reporting hosts, short enough for one line."""
+    """Return a line for each running hook, or else the first host's message. Other reporting hosts are only counted."""
     if not play.progress:
         return ""
+    if hooks := [report for report in play.progress if _HOOK_REPORT.match(report.text)]:
+        # A migration comes first, because other hosts wait for it.
+        shown = sorted(hooks, key=lambda report: "migrate" not in report.text.split()[:3])[:MAX_SHOWN_HOOKS]
+        rest = len(play.progress) - len(shown)
+        labels = [f"{shown[0].host}{f' +{rest}' if rest else ''}", *(report.host for report in shown[1:])]
+        return "\n".join(f"{label}: {report.text}" for label, report in zip(labels, shown, strict=True))
     first, *others = play.progress
     return f"{first.host}{f' +{len(others)}' if others else ''}: {first.text[:MAX_REPORT_LENGTH]}"
 

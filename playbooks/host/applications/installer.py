@@ -22,18 +22,13 @@ from playbooks.host.applications.files import (
     render_files,
     write_file,
 )
+from playbooks.host.applications.hook_output import HookWatch
 from playbooks.host.applications.migration import DR_DELAY_S, Migration, is_migrated
 from playbooks.host.applications.packages import ensure_user, install_packages
 from playbooks.host.applications.processes import run_confined, run_tool, stop_scope
 from playbooks.host.applications.proxy import apply_proxy
 from playbooks.host.applications.records import MIGRATIONS_TABLE, DatabaseUnavailable
-from playbooks.host.applications.reporting import (
-    InstallFailed,
-    redact_secrets,
-    report_progress,
-    summarize_output,
-    wait_with_progress,
-)
+from playbooks.host.applications.reporting import InstallFailed, summarize_output, wait_with_progress
 from playbooks.host.applications.settings import (
     AGENT_UNIT,
     COMMAND,
@@ -228,21 +223,14 @@ class Installer:
                 migration.run(partial(run, store))
 
     def _run_hook(self, name: str, user: str) -> None:
-        hook, secrets, shown = self.settings.program.hooks[name], self.settings.secrets.values(), set[float]()
-
-        def show_duration(seconds: float, _: bytes) -> None:
-            if seconds // 10 not in shown:
-                shown.add(seconds // 10)
-                report_progress(f"running the {name} hook ({seconds:.0f} s of at most {hook.timeout} s)")
-
-        result = run_confined(HOOK_SCOPE, hook.command, user, hook.timeout, show_duration)
+        hook, secrets = self.settings.program.hooks[name], self.settings.secrets.values()
         log = self._paths.state / f"{name}-hook.log"
-        write_file(log, redact_secrets(result.output, secrets).encode())
+        watch = HookWatch(name, hook.timeout, log, secrets)
+        result = run_confined(HOOK_SCOPE, hook.command, user, hook.timeout, watch)
+        output = watch.save(result.output)
         if result.code:
             end = f"was killed after {hook.timeout} s" if result.is_timed_out else f"exited with code {result.code}"
-            raise InstallFailed(
-                "hook", f"The {name} hook {end} (see {log}). {summarize_output(result.output, secrets)}"
-            )
+            raise InstallFailed("hook", f"The {name} hook {end} (see {log}). {summarize_output(output, secrets)}")
 
 
 def read_journal(units: list[str], seconds: float) -> str:

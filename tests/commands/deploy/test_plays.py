@@ -89,3 +89,14 @@ def test_progress_of_many_hosts_stays_short() -> None:
 
     assert str(row[-1]).startswith("host-0 +19: unpacking")
     assert len(str(row[-1])) < 120
+
+
+def test_running_hooks_are_shown_instead_of_the_hosts_that_wait() -> None:
+    """The first host by name only waits, and a hook's line is not cut to the length of other reports."""
+    migrating = f"running the migrate hook (10 s of at most 600 s): Applying {'core.' * 20}0002"
+    installing = "running the install hook (0 s of at most 600 s): Compiling"
+    reports = map(HostProgress, "abc", ("waiting for the migration on c (10 s)", installing, migrating), strict=True)
+
+    (row,) = plays_table((PlayProgress("Applications", 3, "running", progress=tuple(reports)),)).rows
+
+    assert row[-1] == f"c +1: {migrating}\nb: {installing}"
