@@ -38,6 +38,12 @@ KEY = "4f9a1c7e2b8d4a6f9c3e"
         ("<password>hunter</password>", "hunter"),
         ("CREATE USER a WITH PASSWORD 'hunter'", "hunter"),
         ("mariadb-server mysql-server/root_password password hunter", "hunter"),
+        (f"Authorization=Bearer {KEY}.{{suffix}}", KEY),
+        (f"Authorization=Bearer nbt_probe0000000.{KEY}", KEY),
+        ("login(user=user, password='hunter').save()", "hunter"),
+        ("connect(password=Zw2026x).close()", "Zw2026x"),
+        ("password=secret)7Xq", "7Xq"),
+        ("password=Admin@123-$SITE", "Admin@123"),
         ("LTAI" + "5tMadeUpKey00000", "5tMadeUpKey00000"),
         ("-----BEGIN OPENSSH " + "PRIVATE KEY----- b3Blbn", "b3Blbn"),
     ],
@@ -61,6 +67,15 @@ def test_secret_in_prose_is_found(text: str) -> None:
     [
         "password={{ db.password }}",
         "Authorization=Bearer {token}",
+        "Authorization=Bearer nbt_probe0000000.{probe_token}",
+        "Authorization: Token v2_probe01-{{ token }}",
+        "Authorization: Bearer nbt_probe0000000.${TOKEN}",
+        "curl -H 'Authorization: Bearer nbt_probe0000000.$TOKEN'",
+        "API_TOKEN=nbt_probe0000000.$PROBE_TOKEN",
+        'headers = {"Authorization": "Bearer nbt_probe0000000." + token}',
+        "Token(user=user, key=key, token=token).save()",
+        "print(login(user, password=admin_password))",
+        "tokens.append(Token(secret=settings.probe))",
         "--password-file /etc/power/secret",
         "PGPASSWORD=$DB_PASSWORD psql",
         "password = params[:password]",
@@ -159,3 +174,25 @@ def test_program_file_is_reported_at_its_line(line: str, rules: list[str], tmp_p
         (rule, "notes.conf.j2", 2) for rule in rules
     ]
     assert SECRET not in json.dumps([one.document() for one in findings])
+
+
+@pytest.mark.parametrize(
+    ("file", "code", "lines"),
+    [
+        ("set_up.py", "value = read()\nToken(user=user, token=value).save()", []),
+        ("set_up.py", "for pw1 in read():\n    user.password = pw1\n    login(password=pw1, user=user)", []),
+        ("set_up.rb", "initial = read\nUser.create!(password: initial, admin: true)", []),
+        ("set-up", "#!/usr/bin/python3\nvalue = read()\nlogin(password=value)", []),
+        ("set-up", "#!/bin/sh\necho hunter\nPGPASSWORD=hunter psql", [3]),
+        ("set_up.py", "hunter = read()\nlogin(password='hunter')\nconnect('user=a password=hunter')", [2, 3]),
+        ("set_up.py", "hunter = read()\nlogin()  # password=hunter", [2]),
+        ("set_up.py", 'SETTINGS = """\npassword=hunter\n"""', [2]),
+    ],
+)
+def test_variable_in_source_code_is_not_a_secret(file: str, code: str, lines: list[int], tmp_path: Path) -> None:
+    """The same word in a string, a comment or a shell script is one."""
+    write_files(tmp_path, {f"apps/notes/opt/notes/{file}": code})
+
+    findings = review_prefecture(tmp_path, {"app.program.files": "apps/notes"})
+
+    assert [one.place.line for one in findings if one.id == "T823"] == lines

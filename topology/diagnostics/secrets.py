@@ -27,6 +27,11 @@ _KEYWORD = re.compile(
 )
 _CITATION = re.compile(r"(?:GB|GM|JR|ISO|RFC|CVE|SM\d|OAuth|SHA|AES|RSA|TLS|[A-Z]{2,8}-\d)|20\d\d[-./]?\d\d|v\d+\.\d")
 """Matches standards, algorithms, tickets, dates and versions, which are not secrets even next to a word like 密码."""
+_COMPLETED_BY_VARIABLE = re.compile(r"""\$?\{[{ ]{0,3}[A-Za-z_]|\$[A-Za-z_]|(?<=[._:-])["'] ?[+.] ?[$A-Za-z_]""")
+"""Matches a placeholder, or the concatenation with a variable, right after a text."""
+_ENDS_WITH_VARIABLE = re.compile(r"(?<=[._:-])\$[A-Z][A-Z_]{2,80}$")
+_ARGUMENT = re.compile(r"[A-Za-z_][\w.]{0,80}(?=[)\]}](?:[)\]},;:\s\"']|\.[a-z_]|$))")
+"""Matches the last name in a call or a list, where a value would otherwise include the code after the bracket."""
 _CHARACTER_CLASSES = tuple(map(re.compile, ("[a-z]", "[A-Z]", r"\d", r"[!@#$%^&*+?]")))
 _MIN_LENGTH, _MIN_RANDOM_LENGTH = 6, 16
 
@@ -65,6 +70,22 @@ def _is_random(value: str) -> bool:
     """Return whether a value looks like a generated key: long, with alternating letters and digits."""
     compact = value.replace("-", "")
     return len(compact) >= _MIN_RANDOM_LENGTH and _is_literal(value) and len(re.findall(r"\d[A-Za-z]", compact)) > 2
+
+
+def looks_like_secret_alone(value: str) -> bool:
+    """Return whether a value would be taken for a password or key even without a name before it."""
+    return _is_complex(value) or _is_random(value)
+
+
+def _is_computed(text: str, span: SecretSpan) -> bool:
+    """Return whether a match is the public prefix of a value that a variable completes, or a variable in a call."""
+    value = text[span.start : span.end]
+    if variable := _ENDS_WITH_VARIABLE.search(value):
+        return not looks_like_secret_alone(value[: variable.start()])
+    if _COMPLETED_BY_VARIABLE.match(text, span.end):
+        return not (looks_like_secret_alone(value) or value.startswith("-----"))
+    argument = _ARGUMENT.match(text, span.start)
+    return bool(argument and _VARIABLE.match(argument[0]) and text[span.start - 1] not in "\"'")
 
 
 class _SecretPattern(NamedTuple):
@@ -142,9 +163,8 @@ def find_secrets(text: str, *, is_prose: bool = False) -> Iterator[SecretSpan]:
         return
     for pattern, confirms, applies_to_prose in _PATTERNS:
         if applies_to_prose or not is_prose:
-            yield from (
-                SecretSpan(*found.span("value")) for found in pattern.finditer(text) if confirms(found["value"])
-            )
+            spans = (SecretSpan(*found.span("value")) for found in pattern.finditer(text) if confirms(found["value"]))
+            yield from (span for span in spans if not _is_computed(text, span))
 
 
 def has_secret(text: str, *, is_prose: bool = False) -> bool:

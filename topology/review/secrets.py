@@ -1,7 +1,8 @@
 """Review rules that find secrets in a topology's values, comments and program files, without quoting them."""
 
 import re
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Mapping
 from itertools import takewhile
 from pathlib import PurePosixPath
 from typing import Any
@@ -10,7 +11,7 @@ from govcloud.text import Text
 from topology.diagnostics.findings import Place
 from topology.diagnostics.review_rule import FileProblem
 from topology.diagnostics.rules import Path, Problem
-from topology.diagnostics.secrets import has_secret, is_secret_name
+from topology.diagnostics.secrets import SecretSpan, find_secrets, has_secret, is_secret_name, looks_like_secret_alone
 from topology.language.text_places import TextPlaces
 from topology.review.context import ReviewContext, warning_rule
 from topology.review.program_lines import ProgramLine, ProgramSetting, ProgramText
@@ -46,6 +47,11 @@ _PASSWORD_HASH = re.compile(r"\$(?:2[aby]|[156y]|apr1|argon2\w{1,2})\$[\w./$=,+]
 _SECRET_FILE = re.compile(r"secret|passw|token|(?<![a-z])key(?![a-z])")
 _PGPASS_ENTRY = re.compile(r"(?:[^:]{1,200}:){4}(?!.*\{\{).+")
 _SINGLE_VALUE = re.compile(r"[^\s=:{]{6,500}={0,2}")
+_CODE_SUFFIXES = frozenset({".py", ".rb", ".js", ".ts", ".php", ".java", ".go", ".lua", ".pl"})
+_CODE_INTERPRETER = re.compile(r"#!.*\b(?:python|ruby|node|php|perl|lua)")
+_QUOTED = re.compile(r"""(["'`])(?:\\.|(?!\1)[^\\])*(?:\1|$)|(?:^|\s)(?:#|//).*""")
+"""Matches a string or a comment."""
+_IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 MIN_SECRET_LENGTH = 4
 
 
@@ -127,13 +133,39 @@ SECRET_REVIEWS = (
 def list_lines_with_secrets(text: ProgramText) -> Iterator[ProgramLine]:
     """Yield the lines that appear to hold a password, token or key, in file order."""
     found = {one.line for one in text.settings if _is_secret_setting(text, one)} | set(_list_secret_files(text))
+    names = _count_names_in_code(text)
     for line in text.lines:
         # A default value and a constant expression are as readable as any other text.
         literal = _SHELL_DEFAULT.sub(r"\1", _JINJA_LITERAL.sub(r"\1", line.text))
         versions = dict.fromkeys((line.text, literal))
-        is_secret = any(has_secret(one, is_prose=line.is_comment) for one in versions)
+        is_secret = any(
+            not _is_variable(one, span, names.get(line.installed_as, {}))
+            for one in versions
+            for span in find_secrets(one, is_prose=line.is_comment)
+        )
         if is_secret or line in found or _PASSWORD_HASH.search(line.text):
             yield line
+
+
+def _count_names_in_code(text: ProgramText) -> dict[str, Counter[str]]:
+    """Count the identifiers of each file in a language whose texts need quotes, which excludes the shell."""
+    scripts = {one.installed_as for one in text.lines if one.place.line == 1 and _CODE_INTERPRETER.match(one.text)}
+    return {
+        path: Counter(name for line in lines for name in _IDENTIFIER.findall(_QUOTED.sub(" ", line.text)))
+        for path, lines in text.files.items()
+        if path in scripts or lines[0].suffix in _CODE_SUFFIXES
+    }
+
+
+def _is_variable(code: str, span: SecretSpan, names: Mapping[str, int]) -> bool:
+    """Return whether a match is an unquoted name that its file uses elsewhere too, as it must to define a variable.
+
+    A name that occurs only once may be a password in a string of several lines.
+    """
+    name = _IDENTIFIER.match(code, span.start)
+    if not name or names.get(name[0], 0) < 2 or looks_like_secret_alone(name[0]):
+        return False
+    return not any(quoted.start() <= span.start < quoted.end() for quoted in _QUOTED.finditer(code))
 
 
 def _is_secret_setting(text: ProgramText, setting: ProgramSetting) -> bool:
