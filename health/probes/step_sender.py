@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from urllib.parse import urlencode
 
 from urllib3 import encode_multipart_formdata
@@ -18,10 +19,11 @@ from health.probes.step_http import (
     send_request,
 )
 from health.probes.step_sql import list_proxy_logins, run_statement
+from health.probes.step_uploads import MEDIA_TYPES, build_upload
 from health.probes.step_values import PLACEHOLDER, StepResponse, StepValues
 from inventories.applications import ApplicationInstance, DeployedApplication
 from playbooks.host.applications.stated_errors import parse_object
-from topology.model.applications import HTTP_METHODS, Probe, ProbeStep
+from topology.model.applications import HTTP_METHODS, Probe, ProbeStep, UploadFormat
 
 RunOnHost = Callable[[str, Sequence[str], str, float], str]
 """Takes a host name, argv, stdin and a timeout in seconds; runs the command as root and returns its stdout.
@@ -151,13 +153,23 @@ def _encode_body(step: ProbeStep, values: StepValues) -> tuple[bytes | None, str
     fields = {name: values.fill_bytes(text) for name, text in step.form.items()}
     if step.files or (fields and MULTIPART in step.headers.values()):
         files = {
-            name: (values.fill_header(file.name), values.fill_bytes(file.content), file.type)
+            name: (
+                values.fill_header(file.name),
+                _fill_upload(file.format, file.content, values),
+                file.type or MEDIA_TYPES[file.format],
+            )
             for name, file in step.files.items()
         }
         return encode_multipart_formdata([*fields.items(), *files.items()])
     if fields:
         return urlencode(fields, encoding=values.encoding).encode(), "application/x-www-form-urlencoded"
-    return None if step.body is None else values.fill_bytes(step.body), "application/octet-stream"
+    body = None if step.body is None else _fill_upload(step.body_format, step.body, values)
+    return body, MEDIA_TYPES["png" if step.body_format == "png" else "binary"]
+
+
+def _fill_upload(file_format: UploadFormat, template: str, values: StepValues) -> bytes:
+    encoded = replace(values, encoding="utf-8") if file_format == "png" else values
+    return build_upload(file_format, encoded.fill_bytes(template))
 
 
 def _unsupported_error(reason: Text) -> NotReached:

@@ -85,6 +85,17 @@ def _find_malformed_steps(_cloud: Cloud | None, application: DeclaredApplication
             message = Text("a JSON body cannot contain infinity or NaN", "JSON 不支持无穷大与 NaN")
             yield Problem((*path, "json_body"), message, Text("write a finite number", "请写有限的数字"))
         yield from _find_invalid_keep_places(path, step)
+        yield from _find_unused_body_format(path, step)
+
+
+def _find_unused_body_format(path: Path, step: ProbeStep) -> Iterator[Problem]:
+    if step.body_format != "text" and step.body is None:
+        message = Text("body_format has no effect without a body", "没有 body 时，body_format 无效")
+        fix = Text(
+            f'add body: "{MARK}", or set `format` on an entry of `files`',
+            f'请添加 body: "{MARK}"，或在 `files` 的条目中设置 `format`',
+        )
+        yield Problem((*path, "body_format"), message, fix)
 
 
 def _is_json(value: object) -> bool:

@@ -270,7 +270,11 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
     "ProbeUpload": {
         "name": Text("The file's name.", "文件名。"),
         "content": Text("The file's content, as text.", "文本形式的文件内容。"),
-        "type": Text("The file's media type.", "文件的媒体类型。"),
+        "format": Text(
+            "Sends `content` as it is, in the comment of a small PNG image, or between bytes that are not text.",
+            "`content` 的发送方式：原样发送、写入小型 PNG 图片的注释，或夹在非文本字节之间。",
+        ),
+        "type": Text("The file's media type, if not that of its `format`.", "文件的媒体类型，默认由 `format` 决定。"),
     },
     "ProbeStep": {
         "get": _describe_method("GET"),
@@ -292,6 +296,10 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
         ),
         "headers": Text("Headers for this HTTP request.", "本次 HTTP 请求的请求头。"),
         "body": Text("The request body, as text.", "文本形式的请求体。"),
+        "body_format": Text(
+            "Sends `body` as it is, in the comment of a small PNG image, or between bytes that are not text.",
+            "`body` 的发送方式：原样发送、写入小型 PNG 图片的注释，或夹在非文本字节之间。",
+        ),
         "json_body": Text("The request body, sent as JSON.", "以 JSON 发送的请求体。"),
         "form": Text("The request body, sent as URL-encoded form fields.", "以 URL 编码表单发送的请求体。"),
         "files": Text(

@@ -53,6 +53,7 @@ Collation = Annotated[
 ]
 KeyspaceEvents = Annotated[str, StringConstraints(pattern=r"^[KE]{1,2}[Ag$lshzxetmn]{1,12}$")]
 ProbeText = Annotated[str, StringConstraints(min_length=1, max_length=10_000)]
+UploadFormat = Literal["text", "png", "binary"]
 
 
 class Need(Strict):
@@ -147,11 +148,12 @@ class Program(Strict):
 
 
 class ProbeUpload(Strict):
-    """A file in a probe's multipart form."""
+    """A file in a probe's multipart form. `format` is the kind of file that carries `content`."""
 
     name: SingleLine
     content: ProbeText
-    type: MediaType = "text/plain"
+    format: UploadFormat = "text"
+    type: MediaType | None = None
 
 
 class ProbeStep(Strict):
@@ -171,6 +173,7 @@ class ProbeStep(Strict):
     cache: SingleLine | None = None
     headers: Mapping[HeaderName, SingleLine] = {}
     body: ProbeText | None = None
+    body_format: UploadFormat = "text"
     json_body: JsonValue = None
     form: Mapping[SingleLine, FormValue] = {}
     files: Mapping[SingleLine, ProbeUpload] = {}

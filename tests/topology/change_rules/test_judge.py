@@ -36,7 +36,7 @@ KEYS_WITHOUT_CASE = {
     "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves internal_domains",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*",
-    "ProbeStep": "get post put patch delete sql command cache headers body json_body form files keep contains missing",
+    "ProbeStep": "get post put patch delete sql command cache headers body body_format json_body form files keep contains missing",
     "ProbeUpload": "*",
     "Probe": "headers login cleanup timeout encoding",
     # These affect only future resources, or the review of the result judges every value.

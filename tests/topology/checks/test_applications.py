@@ -131,6 +131,8 @@ PROBES: list[tuple[dict[str, Any], str]] = [
     ({"notes.probe.read.0.sql": "SELECT 1"}, "T392 notes.probe.read.0"),
     ({"notes.probe.write.0.json_body": False}, "T392 notes.probe.write.0"),
     ({"notes.probe.cleanup": [{"sql": "SELECT 1", "body": "x"}]}, "T392 notes.probe.cleanup.0.body"),
+    ({"notes.probe.write.0.body_format": "png"}, ""),
+    ({"notes.probe.read.0.body_format": "png"}, "T392 notes.probe.read.0.body_format"),
     ({"notes.probe.write.0.counts": "file"}, "T392 notes.probe.write.0.counts"),
     ({"notes.probe.write.0.keep.id": "items[0].id"}, "T392 notes.probe.write.0.keep.id"),
     ({"notes.probe.write.0.keep.id": "header:Location:first"}, "T392 notes.probe.write.0.keep.id"),
