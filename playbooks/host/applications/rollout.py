@@ -13,7 +13,7 @@ from playbooks.host.applications.installer import LIVE_KEYS, Installer, read_jou
 from playbooks.host.applications.processes import run_tool
 from playbooks.host.applications.program_units import STOPPED_STATES, ProgramUnits
 from playbooks.host.applications.proxy import apply_proxy
-from playbooks.host.applications.reporting import InstallFailed, summarize_output, wait_with_progress
+from playbooks.host.applications.reporting import InstallFailed, report_progress, summarize_output, wait_with_progress
 from playbooks.host.applications.settings import AGENT_UNIT, HostPaths, Settings, load_settings, parse_settings
 from playbooks.host.applications.trust_store import update_trust_store
 from playbooks.host.files import set_marker
@@ -152,6 +152,7 @@ class Rollout:
         write_file(self._paths.hold, b"")
         if active is None:
             return
+        began = time.monotonic()
 
         def find_obstacle() -> str:
             health = self._fetch_health()
@@ -163,6 +164,9 @@ class Rollout:
         units.stop()
         wait_with_progress(lambda: _find_running_unit(units, active), STOP_TIMEOUT_S, POLL_SECONDS)
         units.kill()
+        for name, one in active.program.containers.items():
+            if one.unit and "resorting to SIGKILL" in read_journal([one.unit], time.monotonic() - began + 1):
+                report_progress(f"killed the container {name}, which did not stop within {one.stop_timeout} s")
 
     def _await_successor(self, standbys: list[str]) -> None:
         """Wait until an updated standby takes over; otherwise resume the old version here and raise InstallFailed."""

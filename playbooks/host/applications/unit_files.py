@@ -87,6 +87,8 @@ def _build_container_unit(name: str, container: Container) -> RenderedFile:
         f"ExecStop=-/usr/bin/podman stop --ignore {name}",
         f"ExecStopPost=-/usr/bin/podman rm --force --ignore --time=0 {name}",
         *("KillMode=mixed", f"TimeoutStopSec={container.stop_timeout + 5}", "SuccessExitStatus=143", "TasksMax=80%"),
+        "# The container writes to the journal itself. Podman would only add its ID.",
+        *("StandardOutput=null", "StandardError=journal", "SyslogIdentifier=podman"),
     )
 
 
