@@ -196,3 +196,13 @@ def test_variable_in_source_code_is_not_a_secret(file: str, code: str, lines: li
     findings = review_prefecture(tmp_path, {"app.program.files": "apps/notes"})
 
     assert [one.place.line for one in findings if one.id == "T823"] == lines
+
+
+@pytest.mark.parametrize(("value", "rules"), [("hunter", ["T821"]), ("{{ token }}", [])])
+def test_variable_of_a_container_is_judged_with_its_name(value: str, rules: list[str], tmp_path: Path) -> None:
+    """The value alone is an ordinary word."""
+    container = {"image": {"file": "a.tar", "sha256": "1" * 64}, "environment": {"ADMIN_PASSWORD": value}}
+
+    findings = review_prefecture(tmp_path, {"app.program.containers": {"web": container}})
+
+    assert [one.id for one in findings if one.id.startswith("T82")] == rules

@@ -19,7 +19,7 @@ from topology.review.program_lines import ProgramLine, ProgramSetting, ProgramTe
 _ACCEPTABLE_KEY = re.compile(r"[a-z0-9_.-]+")
 """Matches the keys that an `accepted` entry's path can contain. A finding under another key moves to its parent."""
 _COMMENT = re.compile(r"(?:^|[ \t])#(.*)")
-_FIELD_SECTIONS = frozenset({"headers", "form", "json_body", "parameters"})
+_FIELD_SECTIONS = frozenset({"headers", "form", "json_body", "parameters", "environment"})
 _APPLICATION_FIX = Text(
     "change the secret, because Git keeps it; declare needs: {NAME: {secret: given}}, set it with `govcloud app "
     "secret`, and write {NAME} in a probe or {{ NAME }} in a *.j2 file",
