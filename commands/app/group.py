@@ -28,9 +28,55 @@ SourceFolder = Annotated[
     Path | None,
     build_option(
         "--from",
-        "a ready-made application: a folder with application.yaml and files/, or an example's name",
-        "现成的应用：含 application.yaml 与 files/ 的文件夹，或示例的名称",
-        "FOLDER",
+        "a ready-made application: a folder with application.yaml and files/, an example's name, or a compose file",
+        "现成的应用：含 application.yaml 与 files/ 的文件夹、示例的名称，或 compose 文件",
+        "PATH",
+    ),
+]
+Archives = Annotated[
+    list[Path] | None,
+    build_option(
+        "--image",
+        "an image archive for the compose file, instead of those beside it; repeatable",
+        "compose 文件所用的镜像归档，替代其旁边的归档；可重复",
+        "FILE",
+    ),
+]
+VolumeAnswers = Annotated[
+    list[str] | None,
+    build_option(
+        "--volume",
+        "what a volume of the compose file becomes: folder, scratch or files; repeatable",
+        "compose 文件中的卷转换为：folder、scratch 或 files；可重复",
+        "NAME=KIND",
+    ),
+]
+ServiceRoles = Annotated[
+    list[str] | None,
+    build_option(
+        "--service",
+        "what a compose service becomes: container, migration, skip, postgresql, mysql, redis or minio; repeatable",
+        "compose 服务转换为：container、migration、skip、postgresql、mysql、redis 或 minio；可重复",
+        "NAME=ROLE",
+    ),
+]
+PublicPort = Annotated[
+    int | None,
+    build_option(
+        "--port",
+        "the port in the compose file's containers that serves clients",
+        "compose 文件的容器中对客户端提供服务的端口",
+        "N",
+        min=1,
+    ),
+]
+RunMode = Annotated[
+    str | None,
+    build_option(
+        "--run",
+        "where the compose file's containers run: everywhere or one",
+        "compose 文件的容器的运行方式：everywhere 或 one",
+        "MODE",
     ),
 ]
 Database = Annotated[
@@ -156,7 +202,13 @@ def add(
     dr_count: DrCount = None,
     sizes: Sizes = None,
     drills: Drills = None,
+    archives: Archives = None,
+    volumes: VolumeAnswers = None,
+    services: ServiceRoles = None,
+    port: PublicPort = None,
+    run: RunMode = None,
 ) -> int:
+    from commands.app.compose import read_compose_options
     from commands.app.tables import print_added_application
     from topology.editing.add_application import NewApplication, add_application
 
@@ -173,6 +225,12 @@ def add(
         sizes or (),
         drills or (),
         clients or (),
+        read_compose_options(
+            console,
+            archives or (),
+            {"--volume": volumes or (), "--service": services or ()},
+            {"--port": port, "--run": run},
+        ),
     )
     return print_added_application(console, path, add_application(path, request))
 

@@ -3,6 +3,7 @@
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from commands.app.compose import describe_import, print_import
 from govcloud.console import Cell, Console, Table
 from govcloud.errors import AnswerNo
 from govcloud.text import Text
@@ -49,8 +50,11 @@ def print_added_application(console: Console, path: Path, result: AdditionResult
             "usage": [{**vars(use), "fits": use.fits} for use in result.usage],
             "findings": [finding.document() for finding in result.findings],
             "written": [str(written) for written in result.written],
+            **({"compose": describe_import(result.imported, console.lang)} if result.imported else {}),
         }
     )
+    if result.imported:
+        print_import(console, result.imported)
     rows: tuple[tuple[Cell, ...], ...] = tuple(
         (
             _SCOPE_LABELS[use.scope],
@@ -84,6 +88,9 @@ def print_added_application(console: Console, path: Path, result: AdditionResult
     )
     console.say(Text(f"Protection: {label.en} ({reason.en}).", f"保护状态：{label.zh}（{reason.zh}）。"))
     steps = [f"govcloud bundle {path}"] if result.application.is_managed else []
+    needs = result.application.spec.needs if result.imported else {}
+    given = (key for key, need in needs.items() if need.secret == "given")  # noqa: S105 - a kind of secret
+    steps += (f"govcloud app secret {path} {name} {key} --from-file FILE" for key in given)
     steps.append(f"govcloud deploy {path}")
     console.say(Text(f"Next: {', then '.join(steps)}", f"下一步：{'，然后 '.join(steps)}"))
     return code

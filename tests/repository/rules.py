@@ -46,6 +46,7 @@ KIND_REGISTRIES = {
     "commands/init.py": "the starter topology of each engine",
     "playbooks/host/applications/databases.py": "the host package derives restarts from import statements",
     "topology/derived/applications.py": "the kind of service that each need names",
+    "topology/editing/compose/engines.py": "the images that each kind replaces in a compose file",
     "topology/language/alternatives.py": "what users may write instead of a kind's name",
     "topology/language/descriptions.py": "the descriptions of the model's keys",
     "topology/model/workloads.py": "the model's key",

@@ -7,7 +7,7 @@ import shutil
 import stat
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import reduce
 from json import detect_encoding
@@ -35,6 +35,8 @@ from topology.editing.application_folder import (
     list_service_references,
     read_application_folder,
 )
+from topology.editing.compose.importer import ComposeOptions, import_compose, is_compose_file
+from topology.editing.compose.report import ImportReport
 from topology.editing.fit import ResourceUse, list_resource_use
 from topology.editing.yaml_text import insert_entry, render_flow
 from topology.language.source import TopologyFile, read_sources
@@ -52,7 +54,7 @@ CAPACITY_RULE_IDS = frozenset({CONNECTIONS_EXCEEDED.id, "T541", "T542", "T546", 
 
 @dataclass(frozen=True)
 class NewApplication:
-    """The arguments of `govcloud app add`. `source` is the folder of a ready-made application.
+    """The arguments of `govcloud app add`. `source` is the folder of a ready-made application, or a compose file.
 
     Each of `sizes` is `GB` for all databases, buckets and folders, or `NEED=GB` for one. `drills` are the kinds of
     drill that the application allows, or `all`.
@@ -70,6 +72,7 @@ class NewApplication:
     sizes: Sequence[str] = ()
     drills: Sequence[str] = ()
     clients: Sequence[str] = ()
+    compose: ComposeOptions = field(default_factory=ComposeOptions)
 
 
 @dataclass(frozen=True)
@@ -77,6 +80,7 @@ class AdditionResult:
     """The result of `govcloud app add`: the new application, its resource usage and the findings that it causes.
 
     `written` lists the changed paths; it is empty if the application exceeds a quota or capacity.
+    `imported` says what became of a compose file.
     """
 
     application: DeclaredApplication
@@ -84,6 +88,7 @@ class AdditionResult:
     usage: tuple[ResourceUse, ...]
     findings: tuple[Finding, ...]
     written: tuple[Path, ...] = ()
+    imported: ImportReport | None = None
 
     @property
     def fits(self) -> bool:
@@ -104,14 +109,14 @@ def add_application(path: Path, request: NewApplication) -> AdditionResult:
         cloud = cloud_of(before)
         request = replace(request, department=cloud.current_names.translate_department(request.department))
         _check_request(cloud, request)
-        source = read_application_folder(request.source) if request.source else None
+        source, imported = _read_source(cloud, request)
         has_program = source and source.spec.program
         files_path = choose_files_path(folder, request.department, request.name) if has_program else ""
         entry, lines = _build_entry(cloud, request, source, files_path)
         edited = _edit_source(sources, before, request, entry, lines)
         after = parse_sources(path, [edited if one.path == edited.path else one for one in sources])
         _require_only_entry_added(before, after, request, entry, edited)
-        result = _assess_addition(path, before, after, request, source)
+        result = replace(_assess_addition(path, before, after, request, source), imported=imported)
         if not result.fits:
             return result
         return replace(result, written=_write_files(folder, edited, source, files_path))
@@ -156,6 +161,17 @@ def _check_request(cloud: Cloud, request: NewApplication) -> None:
         raise InputInvalid(what, code="application-already-exists", where=where, fix=fix)
 
 
+def _read_source(cloud: Cloud, request: NewApplication) -> tuple[ApplicationFolder | None, ImportReport | None]:
+    if request.source and is_compose_file(request.source):
+        return import_compose(request.source, request.compose, cloud.architecture)
+    if request.compose.archives or request.compose.answers:
+        option = next((option for option, _ in request.compose.answers), "--image")
+        what = Text("this option applies only to a compose file", "该选项仅适用于 compose 文件")
+        fix = Text("remove it, or use --from compose.yaml", "请去掉该选项，或使用 --from compose.yaml")
+        raise WrongUsage(what, code="application-request-invalid", where=option, fix=fix)
+    return read_application_folder(request.source) if request.source else None, None
+
+
 def _build_entry(
     cloud: Cloud, request: NewApplication, source: ApplicationFolder | None, files_path: str
 ) -> tuple[dict[str, Any], list[str]]:
@@ -167,8 +183,8 @@ def _build_entry(
         entry["dns"] = choose_service(cloud, "dns", request.dns)
     if source is None:
         needs = {
-            key: {field: choose_service(cloud, kind, chosen[kind])}
-            for key, field, kind in (("db", "database", ANY_DATABASE), ("files", "bucket", "object-store"))
+            key: {option: choose_service(cloud, kind, chosen[kind])}
+            for key, option, kind in (("db", "database", ANY_DATABASE), ("files", "bucket", "object-store"))
             if chosen[kind]
         }
         entry |= {"needs": needs} if needs else {}

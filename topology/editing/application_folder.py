@@ -6,7 +6,9 @@ import shlex
 import shutil
 from collections.abc import Iterator, Mapping
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import reduce
+from operator import getitem
 from pathlib import Path, PurePosixPath
 from typing import Any
 
@@ -39,6 +41,7 @@ class ApplicationFolder:
     """A ready-made application read from a folder with `application.yaml` and `files/`.
 
     `spec` has placeholders for the template and the tier, which depend on the cloud, and for omitted checksums.
+    `delivered` locates the files that the description names but that are not in the folder under that name.
     """
 
     path: Path
@@ -46,12 +49,16 @@ class ApplicationFolder:
     places: Places
     spec: Application
     files: tuple[ProgramFile, ...]
+    delivered: Mapping[str, Path] = field(default_factory=dict)
 
     @property
-    def artifact_files(self) -> dict[int, str]:
-        """The paths of the application's local (not downloaded) artifacts within its folder, by artifact index."""
-        artifacts = self.spec.program.artifacts if self.spec.program else ()
-        return {index: artifact.file for index, artifact in enumerate(artifacts) if artifact.file}
+    def artifact_files(self) -> dict[KeyPath, str]:
+        """The paths of the application's local artifacts and image archives within its folder, by key path."""
+        if (program := self.spec.program) is None:
+            return {}
+        artifacts = {("program", "artifacts", index): one.file for index, one in enumerate(program.artifacts)}
+        images = {("program", "containers", name, "image"): one.image.file for name, one in program.containers.items()}
+        return {path: file for path, file in (*artifacts.items(), *images.items()) if file}
 
 
 def read_application_folder(folder: Path) -> ApplicationFolder:
@@ -82,29 +89,34 @@ def read_application_folder(folder: Path) -> ApplicationFolder:
             )
             fix = Text(f"remove it, and use --{key}", f"请删除该键，改用 --{key}")
             raise InputInvalid(what, code="application-folder-invalid", where=str(places.key((key,))), fix=fix)
-    spec = parse_application(_add_placeholders(document.data), places)
+    spec = parse_description(document.data, places)
     files = read_program_files(folder, spec.program) if spec.program else ()
     # Installing govcloud compiles the Python files of its examples, and the results are not part of a program.
     files = tuple(file for file in files if "/__pycache__/" not in file.path)
     return ApplicationFolder(folder, decode(source.name, source.content)[0], places, spec, files)
 
 
-def _add_placeholders(description: dict[str, Any]) -> dict[str, Any]:
-    """Return a description with the required keys that `app add` fills in. It has not been validated yet."""
+def parse_description(description: dict[str, Any], places: Places) -> Application:
+    """Validate a description, with placeholders for the keys that `app add` fills in. Raises TopologyInvalid."""
     completed = deepcopy(description) | {"template": "template", "tier": "tier"}
     match completed:
         case {"program": {"artifacts": [*artifacts]}}:
             for artifact in artifacts:
                 if isinstance(artifact, dict) and "file" in artifact:
                     artifact.setdefault("sha256", "0" * 64)
-    return completed
+    match completed:
+        case {"program": {"containers": {**containers}}}:
+            for container in containers.values():
+                if isinstance(container, dict) and isinstance(image := container.get("image"), dict):
+                    image.setdefault("sha256", "0" * 64)
+    return parse_application(completed, places)
 
 
-def _locate_artifact(source: ApplicationFolder, index: int) -> Path:
+def _locate_artifact(source: ApplicationFolder, key: KeyPath) -> Path:
     """Return the file of a local artifact. Raises InputInvalid, with the build command if the folder has one."""
-    folder, name = source.path, source.artifact_files[index]
-    artifact = folder / name
-    if artifact.is_file() and artifact.resolve().is_relative_to(folder.resolve()):
+    folder, name = source.path, source.artifact_files[key]
+    artifact = source.delivered.get(name, folder / name)
+    if artifact.is_file() and (name in source.delivered or artifact.resolve().is_relative_to(folder.resolve())):
         return artifact
     what = Text(f"the artifact {name} is not a file inside this folder", f"制品 {name} 不是该文件夹之内的文件")
     fix = Text("build or copy the file there, or give its `url` instead", "请将文件构建或复制到该处，或改为填写 `url`")
@@ -117,16 +129,16 @@ def _locate_artifact(source: ApplicationFolder, index: int) -> Path:
             f"build it with `{command}`, then use `--from {quoted}`",
             f"请先用 `{command}` 构建，再使用 `--from {quoted}`",
         )
-    where = str(source.places.value(("program", "artifacts", index, "file")))
+    where = str(source.places.value((*key, "file")))
     raise InputInvalid(what, code="application-folder-invalid", where=where, fix=fix)
 
 
 def _compute_missing_checksums(source: ApplicationFolder) -> Iterator[tuple[KeyPath, str]]:
     """Yield the key path and value of each checksum that the description omits. Every local artifact must exist."""
-    for index in source.artifact_files:
-        with _locate_artifact(source, index).open("rb") as file:
-            if "sha256" not in source.places.data["program"]["artifacts"][index]:
-                yield ("program", "artifacts", index, "sha256"), hashlib.file_digest(file, "sha256").hexdigest()
+    for key in source.artifact_files:
+        with _locate_artifact(source, key).open("rb") as file:
+            if "sha256" not in reduce(getitem, key, source.places.data):
+                yield (*key, "sha256"), hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | None = None) -> str:
@@ -157,9 +169,9 @@ def choose_service(cloud: Cloud, kind: str, chosen: str | None, named: str | Non
 def list_service_references(spec: Application) -> Iterator[tuple[KeyPath, str, str]]:
     """Yield (key path, required kind, service name) for each service named under an application's `needs`."""
     for key, need in spec.needs.items():
-        for field, kind in SERVICE_KIND_BY_NEED_KEY.items():
-            if name := getattr(need, field):
-                yield ("needs", key, field), kind, name
+        for option, kind in SERVICE_KIND_BY_NEED_KEY.items():
+            if name := getattr(need, option):
+                yield ("needs", key, option), kind, name
 
 
 def list_artifact_copies(source: ApplicationFolder, files_path: str) -> dict[str, str]:
@@ -188,7 +200,7 @@ def adapt_description(
     if source.spec.program and source.spec.program.files:
         changes["program", "files"] = files_path
     copies = list_artifact_copies(source, files_path)
-    changes |= {("program", "artifacts", index, "file"): copies[name] for index, name in source.artifact_files.items()}
+    changes |= {(*key, "file"): copies[name] for key, name in source.artifact_files.items()}
     text = source.text
     for path, value in changes.items():
         text = replace_value(text, path, value)
@@ -223,7 +235,7 @@ def copy_application_files(source: ApplicationFolder, folder: Path, files_path: 
         _create_folder(folder / f"{files_path}.artifacts", created)
         for name, copy in list_artifact_copies(source, files_path).items():
             (folder / copy).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(source.path / name, folder / copy)
+            shutil.copyfile(source.delivered.get(name, source.path / name), folder / copy)
 
 
 def _create_folder(path: Path, created: list[Path]) -> None:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from govcloud.errors import InputInvalid
 from topology.derived.applications import list_applications
-from topology.derived.program_files import read_program_files
+from topology.derived.program_files import ProgramFile, read_program_files
 from topology.diagnostics.findings import Place
 from topology.language.source import printable_path
 from topology.model import Cloud
@@ -122,15 +122,17 @@ def read_program_texts(cloud: Cloud, folder: Path) -> dict[str, ProgramText]:
         except InputInvalid:
             files = ()  # rule T398 reports an unreadable folder as an error
         path, lines = (*application.path, "program", "files"), list[ProgramLine]()
-        for file in (one for one in files if b"\0" not in one.content):
-            source = printable_path(folder / program.files / file.source_name)
-            located = _locate_in_sections(file.content.decode(errors="replace").split("\n"))
-            lines += (
-                ProgramLine(path, file.path, Place(source, number, 1), text, section, file.is_template)
-                for number, (text, section) in enumerate(located, 1)
-            )
+        for file in files:
+            lines += list_file_lines(file, path, printable_path(folder / program.files / file.source_name))
         texts[program.files] = ProgramText(tuple(lines))
     return texts
+
+
+def list_file_lines(file: ProgramFile, path: tuple[str, ...], source: str) -> Iterator[ProgramLine]:
+    """Yield the lines of a program's file, unless it is binary. `source` is the file's name in messages."""
+    lines = [] if b"\0" in file.content else file.content.decode(errors="replace").split("\n")
+    for number, (text, section) in enumerate(_locate_in_sections(lines), 1):
+        yield ProgramLine(path, file.path, Place(source, number, 1), text, section, file.is_template)
 
 
 def _locate_in_sections(lines: Iterable[str]) -> Iterator[tuple[str, str]]:
