@@ -110,6 +110,11 @@ class Draft:
         if service.product == "postgis":
             self.needs[backend.key]["extensions"] = ["postgis"]
         service.entry.record(f"services.{service.name}", f"needs.{backend.key} ({backend.engine.need}, {address})")
+        if build := service.entry.get("build"):
+            what = Text(
+                "the scripts and settings in this server's image are not used", "该服务器镜像中的脚本和设置不会生效"
+            )
+            build.warn(what, Text("run its SQL with the need's `sql_files`", "请用该需求的 `sql_files` 执行其中的 SQL"))
         backend.report_gaps(templates)
         check_backend_mounts(service)
 

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 from urllib.parse import quote
 
 from govcloud.text import Text
@@ -34,8 +35,17 @@ def _is_secret_variable(name: str, value: str) -> bool:
     return bool(_MAY_BE_SECRET.search(name.upper())) and not _PLAIN_VALUE.fullmatch(value)
 
 
+class _Secret(NamedTuple):
+    """A vendor's secret, the first variable that had it, and the need that replaces it."""
+
+    name: str
+    value: str
+    kind: str
+    template: str
+
+
 class EnvironmentTranslator:
-    """Translates the variables of all containers. Equal secrets stay equal, because two containers may share one.
+    """Translates the variables of all containers. A secret that two containers shared stays shared.
 
     `add_secret` takes a variable's name, `generated` or `given`, and its origin. It returns the key of a new need.
     """
@@ -43,10 +53,11 @@ class EnvironmentTranslator:
     def __init__(
         self, clients: Sequence[Service], backends: Sequence[Backend], add_secret: Callable[[str, str, Origin], str]
     ) -> None:
-        self._backends, self._add_secret = backends, add_secret
-        self._secrets, self._first_names = dict[str, str](), dict[str, str]()
+        self._clients, self._backends, self._add_secret = clients, backends, add_secret
+        self._secrets: list[_Secret] = []
         self._whole = {client.name: self._replace_whole_values(client) for client in clients}
-        known = self._secrets | dict(pair for backend in backends for pair in backend.list_passwords())
+        known = {secret.value: secret.template for secret in self._secrets}
+        known |= (pair for backend in backends for pair in backend.list_passwords())
         names = [
             text for one in (*clients, *(one.service for one in backends)) for text in (one.image, *one.host_names)
         ]
@@ -70,7 +81,7 @@ class EnvironmentTranslator:
         templates = {name: whole.get(name) or self._rewrite(name, *one) for name, one in client.environment.items()}
         for name, (value, origin) in client.environment.items():
             if _TEMPLATE.search(templates[name]):
-                if self._secrets.get(value) != templates[name] or self._first_names[value] != name:
+                if not any((one.name, one.value) == (name, value) for one in self._secrets):
                     origin.record(name, templates[name])
             elif _LOCAL_URL.match(value):
                 what = Text(f"{name} is a URL on localhost", f"{name} 是指向本机的 URL")
@@ -110,11 +121,15 @@ class EnvironmentTranslator:
         return templates
 
     def _use_secret(self, name: str, value: str, origin: Origin, *, is_given: bool) -> str:
-        if value not in self._secrets:
-            has_format = value.startswith(("base64:", "-----", "$")) or "://" in value
-            key = self._add_secret(name, "given" if is_given or has_format else "generated", origin)
-            self._secrets[value], self._first_names[value] = f"{{{{ {key} }}}}", name
-        return self._secrets[value]
+        has_format = value.startswith(("base64:", "-----", "$")) or "://" in value
+        kind = "given" if is_given or has_format else "generated"
+        for secret in (one for one in self._secrets if one.value == value):
+            # Two variables of one container, or two logins elsewhere, merely had the same placeholder.
+            is_beside = any({name, secret.name} <= client.environment.keys() for client in self._clients)
+            if name == secret.name or (kind == secret.kind == "generated" and not is_beside):
+                return secret.template
+        self._secrets.append(_Secret(name, value, kind, f"{{{{ {self._add_secret(name, kind, origin)} }}}}"))
+        return self._secrets[-1].template
 
     def _rewrite(self, name: str, value: str, origin: Origin) -> str:
         if value in self._known and (len(value) >= 6 or not value.isdecimal()):

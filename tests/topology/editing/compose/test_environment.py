@@ -114,6 +114,16 @@ def test_containers_that_shared_a_secret_still_share_it(tmp_path: Path) -> None:
     ]
 
 
+def test_one_placeholder_for_unrelated_secrets_gives_each_its_own(tmp_path: Path) -> None:
+    """Otherwise the mail server would be sent the key that signs sessions."""
+    names = ("SECRET_KEY", "ADMIN_PASSWORD", "SMTP_PASSWORD", "LDAP_PASSWORD")
+
+    found, needs = import_variables(tmp_path, dict.fromkeys(names, "changeme"), {})
+
+    assert found == {name: f"{{{{ {name.lower()} }}}}" for name in names}
+    assert [need["secret"] for need in needs.values()] == ["generated", "generated", "given", "given"]
+
+
 def test_braces_in_a_value_reach_the_container_unchanged(tmp_path: Path) -> None:
     value = "{{ db.password }} {{{title}}} {% x %} {# y\nz"
 
@@ -142,10 +152,13 @@ def test_secret_that_cannot_be_replaced_is_refused_unquoted(
 
 def test_login_that_is_built_into_the_image_is_reported(tmp_path: Path) -> None:
     """So are the server's options, which the cloud's service does not get."""
-    server = SERVERS["sql"] | {"command": "--lower_case_table_names=1"}
+    server = SERVERS["sql"] | {"build": "db", "command": "--lower_case_table_names=1"}
     services = {"sql": server, "app": APP | {"environment": {"DB_HOST": "sql", "DB_USER": "root"}}}
 
-    login, options = (one.message.en for one in import_file(write_delivery(tmp_path, services))[1].findings.values())
+    build, login, options = (
+        one.message.en for one in import_file(write_delivery(tmp_path, services))[1].findings.values()
+    )
 
     assert "no variable passes {{ sql.password }}, {{ sql.name }} " in login
+    assert build.endswith("image are not used")
     assert options.endswith("not applied: lower_case_table_names")
