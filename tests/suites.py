@@ -35,6 +35,7 @@ SLOWEST_PATHS = (
     "playbooks/host/database/test_tenant_watch.py",
     "playbooks/host/failover/",
     "playbooks/host/flows/",
+    "playbooks/host/mysql/test_plain_clients.py",
     "playbooks/host/mysql/test_scripts.py",
     "playbooks/host/mysql/test_second_site.py",
     "playbooks/host/mysql/test_tenants.py",
@@ -93,6 +94,12 @@ RELEASE_GROUPS = {
     "virtual-postgresql": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",),
     "virtual-application": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[application",),
     "virtual-machines": ("lab/virtual/",),
+    "container-updates": (
+        "lab/containers/test_deliveries.py::test_a_new_image",
+        "lab/containers/test_deliveries.py::test_an_image",
+        "lab/containers/test_deliveries.py::test_a_single",
+    ),
+    "containers": ("lab/containers/",),
     "whole-servers": ("lab/whole_servers/",),
     "stock": ("stock/",),
 }
