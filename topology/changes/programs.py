@@ -11,6 +11,7 @@ from topology.changes.change import CloudRevision, Harm, TopologyChange, pair_en
 from topology.changes.rules import DISCONNECTED_NEED
 from topology.derived.applications import DeclaredApplication
 from topology.derived.need_values import APPLICATION_VALUE
+from topology.diagnostics.findings import Place
 from topology.model.applications import Need
 from topology.review.program_lines import ProgramLine, ProgramText
 
@@ -75,6 +76,8 @@ def find_disconnected_needs(change: TopologyChange) -> Iterator[Harm]:
     def read_use(revision: CloudRevision, application: DeclaredApplication) -> _ProgramUse:
         program = application.spec.program
         text = revision.program_texts.get((program and program.files) or "")
+        if program and program.containers:
+            return _ProgramUse(ProgramText((*(text.lines if text else ()), *_list_container_lines(application))))
         return uses.setdefault(id(text), _ProgramUse(text or ProgramText()))
 
     for old, new in change.pair_applications():
@@ -92,7 +95,18 @@ def find_disconnected_needs(change: TopologyChange) -> Iterator[Harm]:
         yield from _find_lost_port(old, new, was, now)
 
 
+def _list_container_lines(application: DeclaredApplication) -> Iterator[ProgramLine]:
+    """Yield the containers' variables, and the folders that they mount, as if they were lines of templates."""
+    for name, container in application.spec.program.containers.items() if application.spec.program else ():
+        texts = [f"{key}={value}" for key, value in container.environment.items()]
+        texts += ["{{ " + f"{source}.path" + " }}" for source in container.volumes.values() if container.start]
+        yield from (ProgramLine(application.path, name, Place(name, 1, 1), text, is_template=True) for text in texts)
+
+
 def _list_supplied_values(need: Need) -> tuple[SuppliedValue, ...]:
+    if need.address:  # it replaces the address and the TLS settings
+        values = _list_supplied_values(need.model_copy(update={"address": None}))
+        return tuple(value for value in values if not {"host", "endpoint", "sslmode"}.intersection(value.fields))
     if need.database:
         return _DATABASE_VALUES
     if need.bucket:
@@ -154,6 +168,8 @@ def _find_lost_folder(
             f"{name} 的配置未指向其共享文件夹 {folder}，新文件将只保存在一台主机上",
         )
         advice = Text(f"configure the program with {reference}", f"请在程序的配置中使用 {reference}")
+        if program and program.containers:
+            advice = Text(f"name {key} under a container's `volumes`", f"请在容器的 `volumes` 中使用 {key}")
         yield Harm(DISCONNECTED_NEED, (*application.path, "needs", key), message, advice)
 
 
@@ -163,6 +179,8 @@ def _find_lost_port(
     def names_port(use: _ProgramUse, port: int | None) -> bool:
         return bool(use.list_uses(APPLICATION_VALUE, ("port",)) or re.search(rf"(?<![\w.]){port}\b", use.whole))
 
+    if new.spec.program and new.spec.program.containers:
+        return  # an image may have its port built in
     if new.spec.port and names_port(was, old.spec.port) and not names_port(now, new.spec.port):
         message = Text(
             f"the files of {new.current_name} no longer name port {new.spec.port}, to which its clients are sent",

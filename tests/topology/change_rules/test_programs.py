@@ -55,6 +55,25 @@ def test_program_keeps_using_its_needs(old: str, new: str, expected: list[str], 
     assert review_program(tmp_path, FILES, FILES | {"etc/permits.conf.j2": CONFIG.replace(old, new)}) == expected
 
 
+@pytest.mark.parametrize(
+    ("key", "value", "expected"),
+    [
+        ("program.containers.web.volumes", {"/data": "scratch"}, ["T733 needs.uploads"]),
+        ("program.containers.web.environment", {"PASSWORD": "words"}, ["T733 needs.db"]),
+        ("program.containers.web.volumes", {"/other": "uploads"}, []),
+        ("needs.uploads.folder", "/srv/moved", []),
+    ],
+)
+def test_container_keeps_using_its_needs(key: str, value: Any, expected: list[str], tmp_path: Path) -> None:
+    image, environment = {"file": "a.tar", "sha256": "a" * 64}, {"PASSWORD": "{{ db.password }}"}
+    web = {"image": image, "environment": environment, "volumes": {"/data": "uploads"}}
+    base = {f"{PERMITS}.program.containers": {"web": web}}
+
+    review = review_edits(tmp_path, base | {f"{PERMITS}.{key}": value}, base)
+
+    assert [name.replace(f"{PERMITS}.", "") for name in name_findings(review) if name[:4] == "T733"] == expected
+
+
 def test_template_without_its_suffix_is_reported(tmp_path: Path) -> None:
     """Its placeholders would be installed as they are. A template that only moves is harmless."""
     old = {"etc/key.j2": "{{ key }}"}

@@ -114,8 +114,8 @@ class ImageStores:
     def _load(self, name: str, container: Container) -> None:
         work, shown = self._folder / "loading", set[float]()
         archive, store = work / "archive", work / "store"
-        podman = ("podman", f"--root={store}", f"--runroot={work}/run", f"--tmpdir={work}/engine")
-        podman += ("--storage-driver=overlay", "--storage-opt=overlay.skip_mount_home=true")
+        podman = ["podman", f"--root={store}", f"--runroot={work}/run", f"--tmpdir={work}/engine"]
+        podman += ["--storage-driver=overlay", "--storage-opt=overlay.skip_mount_home=true"]
 
         def require_space(progress: str) -> None:
             if shutil.disk_usage(work).free < RESERVE_BYTES:
