@@ -267,7 +267,9 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "Environment variables. Each value is a template, such as `{{ db.password }}`.",
             "环境变量；每个值都是模板，如 `{{ db.password }}`。",
         ),
-        "user": Text("Replaces the image's user, as USER or USER:GROUP.", "替代镜像的用户，写作 用户 或 用户:组。"),
+        "user": Text(
+            "Replaces the image's user, as USER or USER:GROUP.", "替代镜像的用户，写作 `USER` 或 `USER:GROUP`。"
+        ),
         "working_dir": Text("Replaces the image's working directory.", "替代镜像的工作目录。"),
         "aliases": Text(
             "Other host names, besides its own, at which the application's containers reach this one.",
@@ -284,7 +286,7 @@ APPLICATION_KEY_DESCRIPTIONS: dict[str, dict[str, Text]] = {
             "For each path in the container: a `folder` under `needs`; `scratch` for local files that may be lost, "
             "or `scratch:NAME` to share them among containers; or a read-only path of `program.files`.",
             "容器内各路径的来源：`needs` 中的 `folder`；可以丢失的本地文件 `scratch`"
-            "（写作 `scratch:名称` 可在容器间共享）；或 `program.files` 中的只读路径。",
+            "（写作 `scratch:NAME` 可在容器间共享）；或 `program.files` 中的只读路径。",
         ),
     },
     "ContainerImage": {
