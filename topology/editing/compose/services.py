@@ -99,7 +99,7 @@ class Service:
             elif key == "ports":
                 what = Text("only a single TCP port can be published", "只能发布单个 TCP 端口")
                 item.refuse(
-                    what, Text("write HOST:CONTAINER, or remove this entry", "请写作 主机端口:容器端口，或删除此项")
+                    what, Text("write HOST:CONTAINER, or remove this entry", "请写作 HOST:CONTAINER，或删除此项")
                 )
         return ports
 

@@ -38,7 +38,14 @@ def run_container(settings: Settings, paths: HostPaths, name: str, task: str, co
     lines = (f"{key}={value}\n" for key, value in variables.items() if key not in inherited)
     write_file(private / "environment", "".join(lines).encode())
     argv = [
-        *("podman", "--log-level=error", "run", f"--name={instance}", f"--hostname={settings.instance.host[:63]}", *OPTIONS),
+        *(
+            "podman",
+            "--log-level=error",
+            "run",
+            f"--name={instance}",
+            f"--hostname={settings.instance.host[:63]}",
+            *OPTIONS,
+        ),
         *(["--log-driver=none"] if task else ["--detach", "--log-driver=journald", "--sdnotify=conmon"]),
         *(f"--env-file={private}/environment", *(f"--env={key}" for key in inherited)),
         *(f"--add-host={host}:{address}" for host, address in _map_host_names(settings).items()),
