@@ -13,27 +13,25 @@ from typing import NamedTuple
 from playbooks.host.applications import folders
 from playbooks.host.applications.artifacts import ArtifactInstaller, flush_file_system
 from playbooks.host.applications.checks import find_database_error
+from playbooks.host.applications.containers import runtime
+from playbooks.host.applications.containers.images import ImageStores
 from playbooks.host.applications.databases import DatabaseRecords, open_records
 from playbooks.host.applications.files import (
     InstallRecord,
     RenderedFile,
     has_content,
     install_files,
+    render_environment,
     render_files,
     write_file,
 )
+from playbooks.host.applications.hook_output import HookWatch
 from playbooks.host.applications.migration import DR_DELAY_S, Migration, is_migrated
 from playbooks.host.applications.packages import ensure_user, install_packages
 from playbooks.host.applications.processes import run_confined, run_tool, stop_scope
 from playbooks.host.applications.proxy import apply_proxy
 from playbooks.host.applications.records import MIGRATIONS_TABLE, DatabaseUnavailable
-from playbooks.host.applications.reporting import (
-    InstallFailed,
-    redact_secrets,
-    report_progress,
-    summarize_output,
-    wait_with_progress,
-)
+from playbooks.host.applications.reporting import InstallFailed, summarize_output, wait_with_progress
 from playbooks.host.applications.settings import (
     AGENT_UNIT,
     COMMAND,
@@ -42,6 +40,7 @@ from playbooks.host.applications.settings import (
     Need,
     Settings,
     compute_digest,
+    load_settings,
 )
 from playbooks.host.applications.sql_files import SQL_TIMEOUT_S, run_sql_files
 from playbooks.host.applications.unit_files import build_agent_units, build_program_units, job_timer_name
@@ -75,6 +74,7 @@ class Installer:
         self.settings, self._paths, self._deployment = settings, paths, deployment
         self.record = InstallRecord(paths)
         self._artifacts = ArtifactInstaller(paths, self.record, settings)
+        self._images = ImageStores(settings, paths)
 
     @cached_property
     def _files(self) -> list[RenderedFile]:
@@ -95,10 +95,17 @@ class Installer:
         return is_changed or self._paths.hold.exists() or self._lacks_migration()
 
     def stage(self) -> None:
-        """Prepare an update without touching the running program: render templates, download packages and artifacts."""
+        """Prepare an update without touching the running program: render templates, fetch all that it installs."""
         assert self._files is not None
         self._artifacts.stage()
         install_packages(self.settings, download_only=True)
+        if containers := self.settings.program.containers:
+            runtime.mask_podman_units()
+            for name in containers:
+                render_environment(self.settings, name)
+            # Updates that were refused must not pile up their images.
+            self._images.remove_unused(*([load_settings(self._paths.active)] if self._paths.active.exists() else []))
+            self._images.stage()
 
     def install(self) -> None:
         """Install the program, then allow the agent to start it.
@@ -109,7 +116,9 @@ class Installer:
         hook_digest = compute_digest(self.settings.version, [sha256(file.content).hexdigest() for file in self._files])
         needs_hook = self._has_changed_inputs() or self.record.get("install_hook") != hook_digest
         self.record.save({"installed": ""} | ({"install_hook": ""} if needs_hook else {}))
+        runtime.retire_containers(self.settings, self._paths, self.record)
         self._retire_units()
+        runtime.install_containers(self.settings, self._paths, self.record)
         self._start_agent()
         install_packages(self.settings)
         account = ensure_user(self.settings.program.user, self._paths.locate(DATA_FOLDER))
@@ -137,6 +146,7 @@ class Installer:
             not all(has_content(self._paths.locate(file.path), file.content) for file in self._files)
             or self._paths.locate(str(VOLUME_REPLACED)).exists()
             or bool(self._artifacts.list_outdated())
+            or not self._images.is_complete()
             or bool(list_missing_packages(self.settings.program.packages))
         )
 
@@ -183,6 +193,8 @@ class Installer:
         install_files(self._paths, self.record, "agent_units", build_agent_units(self.settings), -1)
         run_tool("systemctl", "enable", "--no-reload", AGENT_UNIT, "haproxy.service")
         run_tool("systemctl", "daemon-reload")
+        if self.settings.program.containers:
+            run_tool("systemctl", "restart", runtime.NETWORK_UNIT, runtime.GATEWAY_UNIT)
         apply_proxy(self.settings, self._paths, self.record)
         run_tool("systemctl", "restart", AGENT_UNIT)
 
@@ -228,21 +240,14 @@ class Installer:
                 migration.run(partial(run, store))
 
     def _run_hook(self, name: str, user: str) -> None:
-        hook, secrets, shown = self.settings.program.hooks[name], self.settings.secrets.values(), set[float]()
-
-        def show_duration(seconds: float, _: bytes) -> None:
-            if seconds // 10 not in shown:
-                shown.add(seconds // 10)
-                report_progress(f"running the {name} hook ({seconds:.0f} s of at most {hook.timeout} s)")
-
-        result = run_confined(HOOK_SCOPE, hook.command, user, hook.timeout, show_duration)
+        hook, secrets = self.settings.program.hooks[name], self.settings.secrets.values()
         log = self._paths.state / f"{name}-hook.log"
-        write_file(log, redact_secrets(result.output, secrets).encode())
+        watch = HookWatch(name, hook.timeout, log, secrets)
+        result = run_confined(HOOK_SCOPE, hook.command, hook.user or user, hook.timeout, watch)
+        output = watch.save(result.output)
         if result.code:
             end = f"was killed after {hook.timeout} s" if result.is_timed_out else f"exited with code {result.code}"
-            raise InstallFailed(
-                "hook", f"The {name} hook {end} (see {log}). {summarize_output(result.output, secrets)}"
-            )
+            raise InstallFailed("hook", f"The {name} hook {end} (see {log}). {summarize_output(output, secrets)}")
 
 
 def read_journal(units: list[str], seconds: float) -> str:
