@@ -57,7 +57,7 @@ def list_program_commands(application: DeclaredApplication) -> Iterator[Command]
     if program := application.spec.program:
         hooks = {("hooks", "install"): program.hooks.install, ("hooks", "migrate"): program.hooks.migrate}
         for keys, hook in (*hooks.items(), *((("jobs", name), job) for name, job in program.jobs.items())):
-            if hook:
+            if hook and hook.command:  # without one, the container runs its own
                 yield Command((*application.path, "program", *keys, "command"), hook.command)
 
 
