@@ -3,7 +3,8 @@ from typing import Any
 
 import pytest
 
-from tests.topology.application_town import read_findings, summarize, write_files
+from tests.topology.application_town import read_findings, summarize, write_files, write_town
+from topology.validate import validate
 
 IMAGE = {"image": {"file": "app.tar", "sha256": "a" * 64}}
 PROGRAM = {"notes.program": {"files": "apps/notes", "containers": {"web": IMAGE, "tool": IMAGE | {"start": False}}}}
@@ -39,3 +40,11 @@ def test_changed_containers_yield_exactly_their_error(tmp_path: Path, changes: d
     write_files(tmp_path, {"apps/notes/etc/notes/app.conf.j2": "{{ token }}"})
 
     assert summarize(read_findings(tmp_path, PROGRAM | changes)) == ([expected] if expected else [])
+
+
+def test_a_hook_without_a_command_can_be_reviewed(tmp_path: Path) -> None:
+    """Its container runs its own command."""
+    write_files(tmp_path, {"apps/notes/etc/notes/app.conf.j2": "{{ token }}"})
+    path = write_town(tmp_path, PROGRAM | {"notes.program.hooks.migrate": {"container": "tool"}})
+
+    assert [finding.path for finding in validate([path]).findings if "hooks" in finding.path] == []
