@@ -173,6 +173,7 @@ def assert_site_has_all(city: ApplicationCity, site: str, writers: Writers) -> N
     for kind, read in (readers | {"files": readers["objects"]}).items():
         wanted = writers.acknowledged[kind].keys()
         assert wait_until(lambda wanted=wanted, read=read: wanted <= set(read().split()), 120, 5.0), kind
+        print(f"{site} has all {len(wanted)} acknowledged writes of {kind}")
 
 
 PRINT_OBJECTS = (
@@ -180,17 +181,31 @@ PRINT_OBJECTS = (
 )
 
 
-def assert_site_takes_over(city: ApplicationCity, site: str, other: str, writers: Writers) -> None:
-    """The successor survives a drill as the lost site, and then serves everything when the other site loses power."""
+def assert_site_takes_over(city: ApplicationCity, site: str, other: str) -> None:
+    """The successor passes a drill as the lost site, and then serves everything when the other site loses power."""
     city.run_drill("site-network-loss", "--site", site)
     city.wait_until_healthy()
-    city.run("lab power off", "--site", other)
-    time.sleep(15)  # until the lost site's last acknowledgements cannot arrive any more
-    writers.wait_for_writes()
+    with keep_writing(city) as writers:
+        city.run("lab power off", "--site", other)
+        time.sleep(15)  # until the lost site's last acknowledgements cannot arrive any more
+        writers.wait_for_writes()
+    assert_site_has_all(city, site, writers)
+
+
+def kill_deployment(city: ApplicationCity, old: str, new: str) -> None:
+    """Kill it once the new etcd member has started, and before the databases have their new servers."""
+    killed = RunningCommand(("deploy", str(city.path), "--yes", "--no-patch", "--retire-site", old), city.environ)
+    assert wait_until(lambda: has_started(city, f"quorum-{new}-1", "etcd") or killed.process.poll(), 1200, 2.0)
+    assert killed.signal(signal.SIGKILL), killed.wait().text
+    killed.wait()
 
 
 def test_a_lost_site_is_replaced(lab: DeployedCity) -> None:
     replace_lost_site(lab, "north", "harbour")
+    city = open_city(lab)
+    assert_site_takes_over(city, "harbour", "south")
+    city.run("lab power on", "--site", "south")
+    city.run("recover", "--yes")
 
 
 def replace_lost_site(lab: DeployedCity, old: str, new: str) -> None:
@@ -207,24 +222,17 @@ def replace_lost_site(lab: DeployedCity, old: str, new: str) -> None:
         city.run("lab up")
         city = open_city(lab)
         assert f"--retire-site {old}" in city.deploy(expect=4).err
-        killed = RunningCommand(("deploy", str(lab.path), "--yes", "--no-patch", "--retire-site", old), city.environ)
-        assert wait_until(lambda: has_started(city, f"quorum-{new}-1", "etcd") or killed.process.poll(), 1200, 2.0)
-        assert killed.signal(signal.SIGKILL), killed.wait().text
-        killed.wait()
+        kill_deployment(city, old, new)
         city.deploy("--retire-site", old)
         city.wait_until_healthy()
         writers.wait_for_writes()
 
-        pauses = writers.measure_pauses(began)
-        print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
-        assert max(pauses.values()) < MAX_PAUSE_S
-        assert city.run("plan", "--json").document["destroys"] == []
-        assert_site_takes_over(city, new, "south", writers)
-        assert ask_cache(city, f"EXISTS {cached}") == [":1"]
+    pauses = writers.measure_pauses(began)
+    print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
     assert_site_has_all(city, new, writers)
-    print("acknowledged and kept:", {kind: len(keys) for kind, keys in writers.acknowledged.items()})
-    city.run("lab power on", "--site", "south")
-    city.run("recover", "--yes")
+    assert ask_cache(city, f"EXISTS {cached}") == [":1"]
+    assert max(pauses.values()) < MAX_PAUSE_S
+    assert city.run("plan", "--json").document["destroys"] == []
 
 
 def has_started(city: ApplicationCity, host: str, unit: str) -> bool:
