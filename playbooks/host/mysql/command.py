@@ -54,6 +54,15 @@ def show_status(settings: Settings) -> dict[str, Any]:
     return {name: asdict(status) for name, status in member.ask_agents(settings.members).items()}
 
 
+def admit_members(settings: Settings) -> bool:
+    """On the primary, create the account of a new site's member before that starts. Return whether any changed."""
+    own = member.ask_agents({settings.name: settings.members[settings.name]}).get(settings.name)
+    if not (own and own.is_serving):
+        return False
+    with Server(timeout=60) as server:
+        return member.update_recovery_accounts(server, settings)
+
+
 def apply_accounts(settings: Settings, *, if_empty: str = "create") -> bool:
     """Wait until this member is in a group that serves. The primary then applies the time zones and accounts.
 
@@ -62,8 +71,6 @@ def apply_accounts(settings: Settings, *, if_empty: str = "create") -> bool:
     """
     own = _wait_for(settings, lambda found: group.describe_absent(found, [settings.name]))[settings.name]
     with Server() as server:
-        if own.is_serving:
-            member.update_recovery_accounts(server, settings)
         is_empty = accounts.is_empty(server, settings)
         if is_empty and if_empty == "check":
             restore.require_no_lost_history(settings)
@@ -140,6 +147,7 @@ ACTIONS: dict[str, Callable[..., Any]] = {
     "install": install.install_program,
     "check-configuration": lambda settings, path: install.check_configuration(settings, Path(path)),
     "prepare-start": install.prepare_start,
+    "admit": admit_members,
     "accounts": apply_accounts,
     "restart": restart_if_changed,
     "become-primary": become_primary,

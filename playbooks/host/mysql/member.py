@@ -150,14 +150,15 @@ def update_allowlist(server: Server, settings: Settings) -> None:
         server.run("SET GLOBAL group_replication_ip_allowlist = %s", ",".join(addresses))
 
 
-def update_recovery_accounts(server: Server, settings: Settings) -> None:
-    """Give a new site's member its account, and drop that of a former one."""
+def update_recovery_accounts(server: Server, settings: Settings) -> bool:
+    """Give a new site's member its account, and drop that of a former one. Return whether any changed."""
     addresses = settings.members.values()
     admitted = {host for (host,) in server.run(READ_ADMITTED, RECOVERY_USER)}
     if not admitted.issuperset(addresses):
         open_epoch(server, settings)
     for address in admitted.difference(addresses):
         server.run("DROP USER %s@%s", RECOVERY_USER, address)
+    return admitted != set(addresses)
 
 
 def hand_over(server: Server, address: str) -> None:

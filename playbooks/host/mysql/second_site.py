@@ -18,9 +18,10 @@ from playbooks.host.mysql.settings import RECOVERY_USER, Settings, read_record, 
 
 UNKNOWN_VARIABLE = 1193
 READ_RECEIVERS = "SELECT id, SUBSTRING_INDEX(host, ':', 1), command FROM performance_schema.processlist WHERE user = %s"
-READ_BLOCKED_LOGINS = """SELECT COUNT(*) FROM performance_schema.processlist
-    WHERE state LIKE 'Waiting for semi-sync ACK%' AND time >= 5 AND EXISTS
-    (SELECT 1 FROM performance_schema.metadata_locks WHERE object_type = 'ACL CACHE' AND lock_status = 'PENDING')"""
+READ_BLOCKED_LOGINS = """SELECT COUNT(*) FROM performance_schema.threads
+    JOIN performance_schema.metadata_locks ON owner_thread_id = thread_id
+    WHERE object_type = 'ACL CACHE' AND lock_type = 'EXCLUSIVE' AND lock_status = 'GRANTED'
+    AND processlist_state LIKE 'Waiting for semi-sync ACK%' AND processlist_time >= 5"""
 
 
 def is_receiver_locked_out(server: Server, own: MemberStatus) -> bool:

@@ -9,6 +9,11 @@
     argv: ["{{ mysql_command }}", install]
   register: mysql_installed
   changed_when: mysql_installed.stdout is search('"result". true')
+- name: Create the account of a new member
+  govcloud_run:
+    argv: ["{{ mysql_command }}", admit]
+  register: mysql_admitted
+  changed_when: mysql_admitted.stdout is search('"result". true')
 - name: Configure and start MySQL and its agent
   govcloud_host:
     folders:

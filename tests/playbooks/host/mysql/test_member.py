@@ -55,5 +55,5 @@ def test_a_running_server_admits_the_declared_members_and_no_former_one(mysql) -
     )
 
     assert earlier != declared
-    mysql.run_action("accounts")
+    assert [mysql.run_action("admit") for _ in range(2)] == [True, False]
     wait_for(lambda: mysql.query_as_root(read) == declared)
