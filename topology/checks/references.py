@@ -104,7 +104,7 @@ def _find_undefined_names(reference: ReferenceRule, data: dict[str, Any], places
     pattern = tuple(reference.at.split("."))
     owner = object_at(pattern[:-1])
     default = owner.model_fields[pattern[-1]].default if owner else None
-    # `default_image` is checked only where it is written, and then stands for every `image` that is omitted.
+    # `default_image` is checked only where it is written, and then replaces every `image` that is omitted.
     if reference.to == "images" and ("default_image" in data or reference.at == "default_image"):
         default = None
     for path, value in _iter_matching_values(data, pattern, default):
