@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator
 from govcloud.errors import GateRefused, WrongUsage
 from govcloud.text import Text
 from health.findings import ElectingGroupView, ReplicatedView
-from health.postgresql.view import DatabaseView
+from inventories.components import Component
 from operations.maintenance.observe import check_configured_hosts
 from operations.maintenance.switchover import read_cluster_members
 from playbooks.controller.deployed_cloud import DeployedCloud
@@ -72,7 +72,7 @@ def _find_obstacles(cloud: DeployedCloud) -> Iterator[tuple[str, Text]]:
             yield hosts[0].service, obstacle
             continue
         members = view.group_members if isinstance(view, ElectingGroupView) else ()
-        if isinstance(view, DatabaseView):
+        if primary.runs(Component.PATRONI):
             members = tuple(member["name"] for member in read_cluster_members(cloud, primary))
         for name in sorted(set(members) - cloud.registry.by_name.keys()):
             yield primary.service, Text(f"{name} is still one of its servers", f"{name} 仍是该数据库的服务器")

@@ -42,7 +42,11 @@ def full_fleet() -> Fleet:
         permits=clouds.service("app", uses=["files"]),
         content=clouds.service("mysql", sync="city", flavor={"vcpus": 1, "ram_gb": 2, "disk_gb": 10}),
         caches=clouds.service("redis", department="roads"),
-        watch=clouds.service("monitoring", webhook="http://pager.example/"),
+        watch=clouds.service(
+            "monitoring",
+            webhook="http://pager.example/",
+            remote_write={"city": {"url": "http://metrics.example/write"}},
+        ),
     )
     topology["tiers"]["critical"]["full_backup"] = "daily"
     topology["departments"]["roads"]["applications"]["tracker"]["run"] = "one"

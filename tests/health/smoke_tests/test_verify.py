@@ -163,6 +163,7 @@ def test_healthy_cloud_passes_every_smoke_test(cloud: dict[str, Any], fake: Fake
 
     assert failing_rules(report) == set()
     elsewhere = {"V20", "V21", "V31", "V32", "V33"}  # in kinds/test_object_store.py and kinds/test_monitoring.py
+    elsewhere |= {"V39"}  # in tests/playbooks/test_remote_write.py
     elsewhere |= {"V14", "V15"}  # in tests/lab/test_mysql_applications.py
     elsewhere |= {"V10", "V11", "V12", "V13"}  # in kinds/test_application.py
     assert {result.rule for result in report.rows} | elsewhere == {rule.id for rule in SMOKE_TESTS}

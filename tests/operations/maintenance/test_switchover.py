@@ -69,7 +69,7 @@ def patroni(monkeypatch):
         "build_probe_credentials": lambda _: KEYS,
         "ClusterObserver": None,
         "send_patroni_request": mocks.request,
-        "_read_members": lambda *_: mocks.members,
+        "read_cluster_members": lambda *_: mocks.members,
     }.items():
         monkeypatch.setattr(switchover, name, value)
     return mocks

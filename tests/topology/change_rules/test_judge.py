@@ -33,7 +33,7 @@ AFFECTING_FAILURES = {
 }  # fmt: skip
 KEYS_WITHOUT_CASE = {
     # Display text, and the entries that explain something to reviewers.
-    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves internal_domains",
+    "Titles": "*", "Party": "*", "Accepted": "*", "AcceptedDrift": "*", "Cloud": "accepted accepted_drift time_zone billing owners demand data_flows waves internal_domains default_image",
     # A new version of a program is the department's routine work. test_programs.py has the harmful changes to one.
     "Program": "*", "Artifact": "*", "Hooks": "*", "Hook": "*", "Job": "*", "Container": "*", "ContainerImage": "*",
     "ProbeStep": "get post put patch delete sql command cache headers body body_format json_body form files keep contains missing",
@@ -42,7 +42,7 @@ KEYS_WITHOUT_CASE = {
     # These affect only future resources, or the review of the result judges every value.
     "Site": "volume_zone volume_type boot_from_volume flavor_properties limits movers ceph",
     "Limits": "*", "PowerOff": "*", "Image": "min_disk_gb min_ram_mb",
-    "Receiver": "language mail", "Mail": "*", "Service": "ttl mysql volume_type", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
+    "Receiver": "language mail", "Mail": "*", "RemoteWrite": "*", "Service": "ttl mysql volume_type remote_write", "Drill": "site carrier service host link window applications source", "Rules": "max_primaries", "Duties": "use",
     "Opening": "protocol",
     # The last four describe the program. A changed length and an appended file have tests of their own.
     "Need": "secret application cache memory_mb sql_files sql_files_applied generated_keys keyspace_events length address owner",
