@@ -94,6 +94,9 @@ def child_environment(run_folder: Path, parent_environment: Mapping[str, str]) -
 def _run_folder(run: AnsibleRun, folder: Path) -> Iterator[Path]:
     """Write the run's files to a private folder. Afterwards, remove it and kill any remaining processes."""
     run_folder = folder / f"{RUN_FOLDER_PREFIX}{os.getpid()}-{secrets.token_hex(4)}"
+    # It becomes TMPDIR. multiprocessing avoids one that is too long for Ansible's socket, but miscounts by four bytes.
+    if len(os.fsencode(run_folder)) in range(76, 80):
+        run_folder = run_folder.with_name(run_folder.name + secrets.token_hex(2))
     run_folder.mkdir(mode=0o700)
     try:
         write_private(run_folder / "inventory.json", json.dumps(run.inventory))
