@@ -134,17 +134,20 @@ def _check_receivers(view: MonitoringView) -> Iterator[HealthFinding]:
         yield failed(name, f"alerts are not being delivered: see {command}", f"告警无法送达：请查看 {command}")
 
 
-def _check_remote_write(view: MonitoringView) -> Iterator[HealthFinding]:
+def _list_alerts(view: MonitoringView, name: str) -> Iterator[Labels]:
     alerts = (alert for reading in view.alerts.values() for alert in known_or_none(reading) or ())
-    failing = {(one["instance"], one["remote_name"]) for one in alerts if one["alertname"] == "RemoteWriteFailing"}
+    return (alert for alert in alerts if alert["alertname"] == name)
+
+
+def _check_remote_write(view: MonitoringView) -> Iterator[HealthFinding]:
+    failing = {(one["instance"], one["remote_name"]) for one in _list_alerts(view, "RemoteWriteFailing")}
     for host, name in sorted(failing):
         command = "journalctl -u prometheus"
         yield warning(host, f"its metrics do not reach {name}: see {command}", f"指标无法送达 {name}：请查看 {command}")
 
 
 def _check_log_shipping(view: MonitoringView) -> Iterator[HealthFinding]:
-    alerts = (alert for reading in view.alerts.values() for alert in known_or_none(reading) or ())
-    for host in sorted({alert["instance"] for alert in alerts if alert["alertname"] == "LogsMissing"}):
+    for host in sorted({alert["instance"] for alert in _list_alerts(view, "LogsMissing")}):
         command = "journalctl -u govcloud-log-shipper"
         yield failed(
             host, f"no logs are arriving from this host: see {command}", f"该主机的日志未送达：请查看 {command}"

@@ -19,13 +19,14 @@ from inventories.fleet import Fleet, Host
 from lab.injector import LabInjector
 from lab.layout import resolve_layout
 from tests.inventories.recorded import open_inventory
+from tests.lab.disaster import PSQL
 from tests.lab.mysql_city import TOPOLOGY
 from tests.lab.serve.deployed_city import DeployedCity, deployed
+from tests.soak.mysql_city import CLIENT
 from topology.load import load_cloud
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
-PSQL = ("env", "-C", "/", "runuser", "-u", "postgres", "--", "psql", "-XAtq", "-v", "ON_ERROR_STOP=1")
-MYSQL = ("/opt/govcloud/mysql/bin/mysql", "--no-defaults", "--socket=/run/mysql/mysql.sock", "-N")
+MYSQL = (*CLIENT, "-N")
 Lab = tuple[Fleet, LabInjector]
 
 

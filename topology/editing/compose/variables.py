@@ -122,7 +122,7 @@ def read_text(file: Path, origin: Origin) -> str | None:
 
 
 def require_inside(folder: Path, name: str, origin: Origin) -> Path | None:
-    """Return a path that a compose file names, unless it leads out of that file's folder."""
+    """Return a path that a compose file names, unless it is outside that file's folder."""
     if "\0" not in name and (folder / name).resolve().is_relative_to(folder.resolve()):
         return folder / name
     what = Text(f"{name} is outside the compose file's folder", f"{name} 不在 compose 文件所在的文件夹之内")
