@@ -3,6 +3,9 @@
 A reading is a snapshot of the resources of one source. A source is a site's servers, volumes or floating IPs, or one
 database or S3 account. A meter is a billed quantity, such as `vcpu_hour`.
 
+A server's time is not billed, and gets the caveat `server-history`, if it was resized twice between two readings or
+before its first one, if it is in ERROR with an unknown power state, or if Nova has archived it.
+
 Times are Unix seconds. Amounts are keyed by meter: MiB for memory and storage, and a count for vCPUs and floating IPs.
 """
 

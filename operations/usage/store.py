@@ -1,6 +1,8 @@
-"""The SQLite file that holds a cloud's usage. docs/how-to/usage.md describes its format.
+"""The SQLite file that holds a cloud's usage.
 
 It is outside the cloud's state directory, so recording needs no lock. `copies` keeps it in the state backend too.
+Each reading is one transaction. Times are Unix seconds, and sizes are MiB. A file with a newer format version in
+`PRAGMA user_version` is refused.
 """
 
 import json
