@@ -1,7 +1,19 @@
 """Migrates one database of a wave (a group of databases that move together) by logical replication.
 
 Clients can connect to at most one of the old and the new database. That one is "open", and a data flow replicates it to
-the "closed" one. docs/how-to/move-data.md explains why no row is lost.
+the "closed" one. A database is closed when only govcloud's account has CONNECT on it, and the revocation commits
+together with its record.
+
+A cut-over or roll-back loses no row, because it holds an advisory lock in both databases during these steps:
+
+1. It compares all definitions and rows, and creates the replication slot of the reverse flow.
+2. It closes the open database, ends its sessions, and waits until they and all logins in progress are gone.
+3. It applies the remaining changes, copies sequences and large objects, and compares the definitions again if a
+   catalog has changed.
+4. It records where the reverse flow starts, and only then opens the other database.
+
+If step 2 or 3 fails, the database that was in use is reopened. If the process dies, at most one database is open. If
+both are then closed, the agent reopens the one that was closed last.
 """
 
 from __future__ import annotations

@@ -1,6 +1,25 @@
-"""Keeps the target of one data flow equal to its source. docs/how-to/move-data.md explains why no row is lost.
+"""Keeps the target of one data flow equal to its source.
 
 Nothing is remembered between calls: each one takes the flow's lock at the target and reads the records again.
+Each call takes these steps:
+
+1. It checks that the source still has the last heartbeat that the target has recorded.
+2. It commits a new heartbeat at the source, which waits for the source's synchronous standby.
+3. It applies the changes that precede the heartbeat, and records their LSN, the position, in the same transaction.
+4. It advances the replication slot once that transaction has reached the target's synchronous standby.
+
+If the slot cannot continue from the position, the flow is resynchronised: a new slot's snapshot is compared with the
+target by checksums, and the differing rows are replaced in one transaction. No row is therefore lost silently:
+
+- If a process or a connection dies, each transaction is still applied once (step 3).
+- If the source fails over to its synchronous standby, the target has nothing that the standby lacks (step 2). Patroni
+  neither copies nor creates the slot, and a slot is never used on another timeline, so the flow resynchronises.
+- If the target fails over to its synchronous standby, that standby has the position and the rows (step 4).
+- If the target loses commits, its position is behind the slot, so the flow resynchronises.
+- If the source loses commits, the heartbeat is missing (step 1). Rows that only the target has then stop the flow.
+
+`CREATE SUBSCRIPTION` is not used. A subscription continues silently from a slot that was re-created or is ahead of it,
+and an external subscriber would need a REPLICATION account, which can read past any row filter.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Copies and compares the schema of a database that a wave moves, object by object, as pg_dump prints it."""
+"""Copies and compares the schema of a database that a wave moves, object by object, as pg_dump prints it.
+
+The cloud's pg_dump prints both schemas. Each object's statements must be equal apart from comments, owners and
+privileges. Copying a definition can change how PostgreSQL prints it, so the first copy records such pairs, which count
+as equal until either side changes.
+"""
 
 from __future__ import annotations
 
