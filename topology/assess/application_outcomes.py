@@ -1,4 +1,13 @@
-"""Predicts the outcome of failures for a department's application, which is down while any dependency is down."""
+"""Predicts the outcome of failures for a department's application, which is down while any dependency is down.
+
+- A server must reach all its dependencies, whose outages and data loss count as its own. No RPO applies to a cache.
+  An application with a `port` also needs DNS, and one with existing `servers` needs every one of them.
+- Its DR servers serve automatically if it is managed or has a `port`. Otherwise an operator redirects the users.
+- With `run: one`, another host starts it when the lease of its instance has expired. Start-up time is unpredictable,
+  so only the longest outage includes `start_timeout`.
+- With `protect`, its copies start if no server is left, or if a site with data on its disks is lost. That needs a
+  second person's approval, and loses up to the tier's RPO.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple

@@ -1,4 +1,7 @@
-"""The consecutive parts (phases) of a predicted outage, such as lease expiry and promotion, and their durations."""
+"""The consecutive parts (phases) of a predicted outage, such as lease expiry and promotion, and their durations.
+
+An automatic failover includes the lease even with `failover: fast`, because the agents do not act on every failure.
+"""
 
 from collections.abc import Mapping
 from typing import NamedTuple

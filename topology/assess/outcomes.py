@@ -1,4 +1,13 @@
-"""Predicts the outcome of failures for each kind of service, from its clients' point of view."""
+"""Predicts the outcome of failures for each kind of service, from its clients' point of view.
+
+- PostgreSQL: the etcd quorum, the lease and the synchronous standby determine the primary. If none is left, the
+  recovery planner determines what an operator could do. With `rpo: 0s` or `strict`, commits wait for the DR site while
+  the other active site is away, and for an approval if there is no second site.
+- MySQL: the group elects its primary.
+- A service of kind `app`: an instance must reach the primary through a proxy.
+- DNS and package repositories: one server must be up.
+- An object store: a server must reach a write quorum. Otherwise an operator can let a complete replica write alone.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 

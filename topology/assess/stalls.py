@@ -1,6 +1,8 @@
 """Predicts what a stalled data volume on its primary does to a database.
 
 This differs from the loss of that host: the primary keeps its lease, unless a synchronous standby can be given it.
+The prediction assumes that the standby's volume and etcd still work, because a topology does not show whether they
+share the primary's storage backend.
 """
 
 from collections.abc import Iterable, Iterator
