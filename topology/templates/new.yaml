@@ -12,7 +12,7 @@
 # for editor completion.
 cloud: @NAME@
 title: {zh: 示范政务云, en: A government cloud to start from}
-# The time zone of drill schedules and nightly backups.
+# The time zone of drill schedules, nightly backups, reports and new databases.
 time_zone: Asia/Shanghai
 
 # Sites are data centres: two active ones in the same city, and one for disaster recovery (dr) in another.
