@@ -171,11 +171,11 @@ def _check_second_site(view: GroupView, primary: MemberStatus) -> Iterator[Healt
     for one in view.members:
         if one.name not in primary.receivers and (error := make_printable(one.receiver_error)):
             yield failed(one.name, f"it confirms no commits of {error}", f"该成员无法确认提交：{error}")
-    if not primary.receivers:
+    if not primary.receivers or primary.unconfirmed_s > REPLICATION_TIMEOUT_S:
         yield failed(
             primary.name,
-            "all commits wait, because no other site receives them; see journalctl -u govcloud-mysql-agent there",
-            "没有其他中心接收提交，所有提交都在等待；请在其他成员上查看 journalctl -u govcloud-mysql-agent",
+            "all commits wait, because no other site confirms them; see journalctl -u govcloud-mysql-agent there",
+            "没有其他中心确认提交，所有提交都在等待；请在其他成员上查看 journalctl -u govcloud-mysql-agent",
         )
     elif set(primary.receivers) & set(primary.list_members(ONLINE)) == {view.dr_member}:
         yield warning(

@@ -23,7 +23,7 @@ from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
 from playbooks.host.mysql.received_logs import ReceivedLogs
 from playbooks.host.mysql.receiver import Receiver
-from playbooks.host.mysql.second_site import PartnerRecord, is_receiver_locked_out, require_second_site
+from playbooks.host.mysql.second_site import ConfirmationWatch, PartnerRecord, is_receiver_locked_out, require_second_site
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import (
     CHECK_PORT,
@@ -75,7 +75,7 @@ class Agent:
         self._watcher = Server(timeout=10)
         self._tenants = tenants.TenantWatch(self._watcher, settings)
         self.volume = Volume(HOME).create_probe()
-        self._logs, self.partner = ReceivedLogs(), PartnerRecord(settings)
+        self._logs, self.partner, self._confirmations = ReceivedLogs(), PartnerRecord(settings), ConfirmationWatch()
         self.receiver = Receiver(settings, self._logs, lambda: self._status)
 
     @property
@@ -94,6 +94,7 @@ class Agent:
         try:
             fields, is_open = member.read_server(self._reader, self._settings, self._logs.gtids)
             own = replace(own, **fields)
+            own = replace(own, unconfirmed_s=self._confirmations.measure_wait(self._reader, own))
             records.record_group(own)
             is_serving = group.may_serve(own) and (was_serving or self._is_confirmed(own))
             if is_receiver_locked_out(self._reader, own):

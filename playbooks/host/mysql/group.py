@@ -44,6 +44,7 @@ class MemberStatus:
         locked_table: A table that a session alters or locks. `overuses` are the tenant watch's recent findings.
         received: The GTIDs in the logs that its agent has fetched from the primary. They count as `transactions`.
         is_waiting: Whether its commits wait until one of `receivers` has them on disk.
+        unconfirmed_s: How long the oldest commit has been waiting for that.
         sole_partner: The `primary` whose commits only this member can confirm, and that one's `earlier` transactions.
         has_room: Whether its volume has enough free space for it to succeed a primary whose volume is full.
     """
@@ -85,6 +86,7 @@ class MemberStatus:
     received: str = ""
     is_waiting: bool = False
     receivers: list[str] = field(default_factory=list)
+    unconfirmed_s: float = 0.0
     receiver_error: str = ""
     sole_partner: Mapping[str, str] = field(default_factory=dict)
     has_room: bool = False

@@ -26,7 +26,7 @@ START_SESSION = f"""SET @source_binlog_checksum = 'CRC32', @rpl_semi_sync_replic
     @source_heartbeat_period = {HEARTBEAT_S * 1e9:.0f}"""
 DUMP_COMMAND, BY_GTID, FIRST_SERVER_ID = 0x1E, 4, 101
 EVENT_PREFIX, CONFIRMATION, MAX_PACKET_BYTES = b"\x00\xef", b"\xef", 0xFFFFFF
-ROTATE_EVENT_TYPE, HEARTBEAT_EVENT_TYPES = 4, {27, 41}
+ROTATE_EVENT_TYPE, HEARTBEAT_EVENT_TYPE = 4, 27
 
 
 def encode_request(server_id: int, gtids: str) -> bytes:
@@ -96,19 +96,23 @@ class Receiver:
             self._store_events(primary, connection._rfile, connection._sock.sendall)  # noqa: SLF001 - as above
 
     def _store_events(self, primary: str, stream: IO[bytes], send: Callable[[bytes], None]) -> None:
-        log_name, executed = b"", ""
+        log_name, confirmed, executed = b"", b"", ""
         while True:
             event, is_awaited = read_event(stream)
             kind, _, position = HEADER.unpack_from(event)
             if kind == ROTATE_EVENT_TYPE:
                 log_name = event[HEADER.size + 8 : -4]
-            elif kind not in HEARTBEAT_EVENT_TYPES:
+            elif kind == HEARTBEAT_EVENT_TYPE:
+                log_name = event[HEADER.size : -4]
+            else:
                 self._logs.append(event)
-            if is_awaited or kind in HEARTBEAT_EVENT_TYPES:
+            # The group may have delivered a waiting commit before this connection began. The primary then skips it
+            # without asking for a confirmation, and only its next heartbeat gives the position that releases it.
+            if is_awaited or kind == HEARTBEAT_EVENT_TYPE:
                 self._logs.flush()
-            if is_awaited:
-                reply = CONFIRMATION + struct.pack("<Q", position) + log_name
-                send(struct.pack("<I", len(reply)) + reply)
+                if (reply := CONFIRMATION + struct.pack("<Q", position) + log_name) != confirmed:
+                    send(struct.pack("<I", len(reply)) + reply)
+                    confirmed = reply
             own, self.error = self._get_status(), ""
             if own.state != ONLINE or own.primary not in {"", primary}:
                 return

@@ -18,10 +18,24 @@ from playbooks.host.mysql.settings import RECOVERY_USER, Settings, read_record, 
 
 UNKNOWN_VARIABLE = 1193
 READ_RECEIVERS = "SELECT id, SUBSTRING_INDEX(host, ':', 1), command FROM performance_schema.processlist WHERE user = %s"
-READ_BLOCKED_LOGINS = """SELECT COUNT(*) FROM performance_schema.threads
-    JOIN performance_schema.metadata_locks ON owner_thread_id = thread_id
-    WHERE object_type = 'ACL CACHE' AND lock_type = 'EXCLUSIVE' AND lock_status = 'GRANTED'
-    AND processlist_state LIKE 'Waiting for semi-sync ACK%' AND processlist_time >= 5"""
+READ_WAITING_SESSION = "SELECT id FROM performance_schema.processlist WHERE state LIKE 'Waiting for semi-sync ACK%'"
+READ_BLOCKED_LOGINS = """SELECT COUNT(*) FROM performance_schema.metadata_locks
+    WHERE object_type = 'ACL CACHE' AND lock_type = 'EXCLUSIVE' AND lock_status = 'GRANTED'"""
+LOCKED_OUT_S = 5
+
+
+class ConfirmationWatch:
+    """Times the commit that waits for a second site. All later commits queue behind it."""
+
+    def __init__(self) -> None:
+        self._commit: object = None
+        self._since = 0.0
+
+    def measure_wait(self, server: Server, own: MemberStatus) -> float:
+        session = server.read_value(READ_WAITING_SESSION) if own.needs_second_site and own.is_primary else None
+        if session is None or (session, own.executed) != self._commit:
+            self._commit, self._since = (session, own.executed), time.monotonic()
+        return round(time.monotonic() - self._since, 1)
 
 
 def is_receiver_locked_out(server: Server, own: MemberStatus) -> bool:
@@ -29,7 +43,7 @@ def is_receiver_locked_out(server: Server, own: MemberStatus) -> bool:
 
     It blocks all logins meanwhile, also a receiver's. It blocks SET GLOBAL too, so only the server's end releases it.
     """
-    return own.is_primary and bool(server.read_value(READ_BLOCKED_LOGINS))
+    return own.unconfirmed_s >= LOCKED_OUT_S and bool(server.read_value(READ_BLOCKED_LOGINS))
 
 
 def _read_waiting(server: Server) -> bool | None:

@@ -42,6 +42,8 @@ def judge(**changes):
         ({"north": WAITING | {"receivers": ["south"]}}, set()),
         ({"north": WAITING | {"receivers": ["south"]}, "away": {"receiver_error": "north: x"}}, {("S43", "fail")}),
         ({"north": WAITING | {"receivers": ["away"]}}, {("S43", "warning")}),
+        ({"north": WAITING | {"receivers": ["south"], "unconfirmed_s": 1}}, set()),
+        ({"north": WAITING | {"receivers": ["south"], "unconfirmed_s": 11}}, {("S43", "fail")}),
         ({"north": WAITING}, {("S43", "fail")}),
         ({"north": {"needs_second_site": True}}, {("S43", "fail")}),
         ({"north": {"needs_second_site": True, "permits": ["alone"]}}, set()),

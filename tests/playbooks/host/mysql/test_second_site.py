@@ -2,7 +2,7 @@
 
 import signal
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -106,10 +106,11 @@ def test_commit_waits_for_a_disk(group: MysqlGroup) -> None:
         try:
             with pytest.raises(pymysql.OperationalError, match="timed out"):
                 connection.query("INSERT INTO ledger VALUES (-2)")
+            wait_for(lambda: group.read_status(primary).unconfirmed_s > 3)
         finally:
             for one in replicas:
                 one.signal_agent(signal.SIGCONT)
-    wait_for(lambda: -2 in group.read_ledger_rows(primary))
+    wait_for(lambda: -2 in group.read_ledger_rows(primary) and not group.read_status(primary).unconfirmed_s)
 
 
 @pytest.mark.extended
@@ -171,8 +172,8 @@ def test_primary_with_a_full_volume_hands_over(group: MysqlGroup) -> None:
     assert set(ledger.acknowledged) <= group.read_ledger_rows(1 - primary)
 
 
-def test_a_change_of_accounts_does_not_lock_out_the_receivers_that_must_confirm_it(group) -> None:
-    """It begins while neither is logged in, as when their agents restart."""
+def run_while_no_receiver_is_connected(group: MysqlGroup, statement: str, is_due: Callable[[], object]) -> object:
+    """Start a statement on the primary, let the receivers connect when it waits and `is_due`, and return its error."""
     index = group.wait_until_whole()
     primary, replicas = group.members[index], [one for number, one in enumerate(group.members) if number != index]
     find = "SELECT id FROM performance_schema.processlist WHERE "
@@ -183,8 +184,9 @@ def test_a_change_of_accounts_does_not_lock_out_the_receivers_that_must_confirm_
             cursor.execute(f"{find} user = 'govcloud_recovery'")
             for (session,) in cursor.fetchall():
                 cursor.execute(f"KILL {session}")
-            change = pool.submit(primary.query_as_root, "CREATE USER visitor")
-            wait_for(lambda: cursor.execute(f"{find} state LIKE '%semi-sync ACK%' AND info LIKE 'CREATE USER%'"))
+            change = pool.submit(primary.query_as_root, statement)
+            wait_for(lambda: cursor.execute(f"{find} state LIKE '%semi-sync ACK%'"))
+            wait_for(is_due)
         finally:
             for one in replicas:
                 one.signal_agent(signal.SIGCONT)
@@ -193,8 +195,28 @@ def test_a_change_of_accounts_does_not_lock_out_the_receivers_that_must_confirm_
         finally:
             if not change.done():  # the pool would wait for ever
                 primary.host.run_program("systemctl", "kill")
+    return change.exception()
 
-    assert isinstance(change.exception(), pymysql.OperationalError)
+
+def test_a_commit_that_the_replicas_have_applied_before_they_connect_is_confirmed(group: MysqlGroup) -> None:
+    """The first commit after an election can be such a one. The primary does not send it to them again."""
+    replicas = {0, 1, DR} - {group.wait_until_whole()}
+    wait_for(lambda: len({group.read_status(index).executed for index in range(3)}) == 1)
+
+    error = run_while_no_receiver_is_connected(
+        group,
+        f"INSERT INTO {SHOP}.ledger VALUES (-4)",
+        lambda: all(-4 in group.read_ledger_rows(index) for index in replicas),
+    )
+
+    assert error is None
+
+
+def test_a_change_of_accounts_does_not_lock_out_the_receivers_that_must_confirm_it(group: MysqlGroup) -> None:
+    """It begins while neither is logged in, as when their agents restart."""
+    error = run_while_no_receiver_is_connected(group, "CREATE USER visitor", lambda: True)
+
+    assert isinstance(error, pymysql.OperationalError)
     group.wait_until_whole()
     with write_ledger(group) as ledger:
         assert ledger.acknowledged
