@@ -14,7 +14,7 @@ MIN_RTO = 25
 SAFE_RTO = 35
 """The lowest RTO in seconds that causes no warning.
 
-A failover takes longer if etcd's leader is lost too, because its successor renews every lease (docs/benchmarks.md).
+A failover takes longer if etcd's leader is lost too, because its successor renews every lease.
 """
 REQUIRED_OBSERVERS = 2
 """A site counts as lost only if observers at this many locations cannot reach it."""

@@ -2,6 +2,9 @@
 
 A former primary that started beside the new one would acknowledge writes that are lost later (split-brain).
 A site that took over is no exception: while it was off, the others may have returned and taken over from it.
+
+A site that took over alone fences the others. If the DR site was off too, this host therefore waits until its peers
+answer pings. A cluster without a DR standby that shares its etcd waits until its peers or all etcd members answer.
 """
 
 from __future__ import annotations

@@ -1,6 +1,21 @@
 """The rules that keep a node that may lack writes from becoming the primary. patroni_guard.py applies them.
 
-There is no I/O and no clock here. The safety argument is in docs/concepts/postgresql.md.
+There is no I/O and no clock here.
+
+If PostgreSQL hangs, Patroni can act on a view of etcd that is minutes old, and re-create an expired leader key after
+another node has acknowledged writes. The rules are therefore conditions of its etcd transactions. etcd checks them at
+the moment of the write, so no delay can make them unsafe.
+
+1. The primary acknowledges a commit only after every standby in Patroni's `sync` key has flushed it. Before it stops
+   waiting for a standby, it removes that standby from the key. Before a standby is promoted, it writes only its own
+   name there. The nodes that `sync` names have therefore received every acknowledged write.
+2. A node can create the leader key, in an election or a renewal, only while `sync` names it. The one exception is
+   `is_successor`, for when all those nodes came back older.
+3. Only the holder of the leader key can change `sync`. A former primary that resumes thus keeps waiting for its
+   successor, which no longer confirms its WAL, and cannot acknowledge a commit.
+
+Without synchronous mode, a node must instead have reached the timeline in the key `promotion`, which every node writes
+before it is promoted. A standby cluster accepts no writes, so any node may lead it.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 The limits and the state of each database are settings of its role. They replicate with the cluster, so a promoted
 standby continues where the former primary stopped, and only a superuser can change them.
+
+While another role or a standby blocks vacuum, a database's dead rows are added to its limit. Vacuum does not shrink
+files, so this allowance (`govcloud.bloat_allowance`) stays until the size is below 90% of the limit.
 """
 
 from __future__ import annotations

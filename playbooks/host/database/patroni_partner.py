@@ -1,7 +1,16 @@
 """Makes every commit of a strict database wait for a second site: the other active site, or else the DR site.
 
 Patroni's own strict mode accepts any replication connection, even a data flow on the same host, and records nothing
-about a standby cluster. patroni_guard.py installs this in its place. docs/concepts/postgresql.md has the argument.
+about a standby cluster. patroni_guard.py installs this in its place.
+
+Once only the DR standby can confirm commits, the primary writes a PartnerRecord to the catalog. WAL is ordered, so a DR
+standby that has replayed the record has every acknowledged write. That standby cannot know whether the active sites are
+lost or only out of its reach, so the primary stops waiting for it only after it has replayed the record's withdrawal.
+
+The record proves nothing on a server that was restarted after its last transaction, or after an approved takeover or
+`recover --alone`. Those two set `second_site_waived` in Patroni's settings, and the primary removes it when its standby
+is back. `recover` knows of them from the journals on its machine, and the failback corrects the incident report if it
+finds the setting at the active sites.
 """
 
 from __future__ import annotations

@@ -1,6 +1,15 @@
 """Notices that this node's data came back older, as after a snapshot was reverted, and keeps it from leading.
 
-patroni_guard.py installs this in Patroni. The safety argument is in docs/concepts/postgresql.md.
+patroni_guard.py installs this in Patroni.
+
+In every cycle, the node's WAL position is compared with the one that the lease holder last recorded for it in etcd.
+That record lags by a cycle, so a restarted node also compares itself with its peers before it becomes the primary. A
+standby that has caught up since its start skips this, so an ordinary failover does not wait.
+
+A node that lacks WAL releases the leader key and runs as a standby until it has caught up. Only a forced failover can
+promote it. An emptied node waits for a primary and is cloned from it. If all nodes in `sync` were reverted, another
+standby takes over if it is ahead of them and has every recorded transaction. Otherwise the DR site may be newer, so the
+choice is left to `govcloud recover`.
 """
 
 from __future__ import annotations

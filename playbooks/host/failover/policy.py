@@ -1,6 +1,18 @@
 """Decides whether the lease of an unreachable or stalled primary is handed over, and builds the etcd transaction.
 
-There is no I/O and no clock here. The safety argument is in docs/concepts/postgresql.md.
+There is no I/O and no clock here.
+
+Pings, votes and clocks decide only when a handover is attempted, so a false alarm loses no write. The handover is one
+etcd transaction, which succeeds only if the lease, `sync`, the cluster's settings, the recovery lock and the votes are
+unchanged. It deletes the leader key, which fences the old primary by rule 3 of patroni_leadership.py. It also rewrites
+`sync`, which invalidates any change that the old primary had prepared. Unlike a firewall rule, this fence depends on no
+particular host, cannot be partly applied, and need not be lifted.
+
+Each handover is kept as JSON under /govcloud/failover/DATABASE/events/, with the keys `at`, `from`, `to`, `by`,
+`observers` and `cause`.
+
+test_safety_model.py explores every interleaving of the real guard and handover with a model of Patroni on two hosts,
+including pauses, crashes and lease expiry.
 """
 
 from __future__ import annotations
