@@ -2,6 +2,9 @@
 
 A snapshot of the logs holds all that the server still has, so a restore usually needs one copy and one such snapshot.
 It needs several if the server has purged logs since the copy.
+
+The repository is the bucket `backups` of the account `backups-SERVICE`. Each snapshot has one tag: the Base64 of a JSON
+list with its kind, its time, the GTIDs at its start and its end, and its size, which older snapshots of logs lack.
 """
 
 from __future__ import annotations

@@ -1,6 +1,12 @@
 """Decides from the members' statuses whether a member may serve clients, and what it must do next. It has no I/O.
 
-MySQL elects the primary. docs/concepts/mysql.md explains why these decisions lose no acknowledged write.
+MySQL elects the primary. These decisions lose no acknowledged write, for the following reasons.
+
+A member that is cut off has no majority and cannot commit, and only a primary that sees a second member serves clients.
+A stopped group restarts from the member with the newest data, and only if no absent member can have newer writes. Two
+members know that if they alone were the last group, and either both hosts kept running or one saw that group end. A
+host that has booted may have come back from a snapshot, so its own records prove nothing. In all other cases a takeover
+needs a second person's approval.
 """
 
 from __future__ import annotations

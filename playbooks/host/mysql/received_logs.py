@@ -1,6 +1,9 @@
 """Keeps the primary's binary log on this member's disk until the member has applied it, and replays what is left.
 
 MySQL's own relay log cannot serve for this, because the group does not wait until a member has written it.
+
+Nor can `group_replication_consistency=AFTER`. It waits until every online member has prepared a transaction, but not
+flushed it. It also stops waiting when they leave, and any session can turn it off.
 """
 
 from __future__ import annotations

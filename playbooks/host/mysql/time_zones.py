@@ -1,4 +1,7 @@
-"""Loads the host's named time zones into a MySQL server."""
+"""Loads the host's named time zones into a MySQL server.
+
+A zone that is already in use changes only at the server's next restart.
+"""
 
 from __future__ import annotations
 
