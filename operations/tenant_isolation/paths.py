@@ -1,4 +1,8 @@
-"""Chooses the network paths between tenants that an isolation check probes."""
+"""Chooses the network paths between tenants that an isolation check probes.
+
+They are the undeclared rules, the first port of each flow's ranges, and a few ports that should be closed on a limited
+number of other servers. A refused connection counts as reached.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

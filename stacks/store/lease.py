@@ -1,6 +1,9 @@
 """The lease (an expiring lock) that lets one machine at a time change a cloud's shared state.
 
 While a machine holds the lease, its local changes are uploaded to the state backend.
+
+The lease expires by the backend's clock, but the holder's own machine need not wait for that. New secrets are uploaded
+before any host receives them.
 """
 
 import secrets

@@ -1,4 +1,14 @@
-"""Stores the numbered versions of one cloud's state, and their files, on one replica of the state backend."""
+"""Stores the numbered versions of one cloud's state, and their files, on one replica of the state backend.
+
+Files and their names are encrypted with AES-256-GCM, so the backend sees only the names of clouds and the names, times
+and digests of drill runs. A replica has these objects:
+
+    keys/CLOUD              The encryption key, protected by the passphrase. It is the backend's identity.
+    versions/CLOUD/NUMBER   The list of files and the lock's holder. Format 2 appends the ancestry as a second zlib
+                            stream. An optional third stream lists site locks.
+    contents/CLOUD/ID       A file's content.
+    moved/CLOUD             The new address, after `state move`.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
