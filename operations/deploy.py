@@ -1,4 +1,12 @@
-"""Runs the phases of `govcloud deploy`: prune, build, configure, reimage, patch and verify."""
+"""Runs the phases of `govcloud deploy`: prune, build, configure, reimage, patch and verify.
+
+1. `plan_build` in stacks/rollout/deploy.py takes the lock and plans the stacks. The checks run, and the operator
+   confirms the plan.
+2. `StackBuild` applies the stacks, and maintenance/rollout.py restarts changed servers one at a time, the primary last.
+3. playbooks/controller/configure.py runs Ansible on the changed hosts. It starts during the build if only stacks
+   without hosts are left.
+4. maintenance/ reimages and patches hosts one at a time, and health/smoke_tests/ verifies each service.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,4 +1,13 @@
-"""`govcloud recover` and `govcloud switchover`: diagnose, confirm, act and observe again."""
+"""`govcloud recover` and `govcloud switchover`: diagnose, confirm, act and observe again.
+
+1. dr_drills/repair/observe.py inspects the hosts, and dr_drills/recovery/planning.py chooses a plan from
+   topology/planning/.
+2. `start_recovery` in dr_drills/recovery/run.py checks the signatures, takes the lock and begins the journal.
+3. `RecoveryRun`, in the same file, runs the plan, waits for stable service and counts lost writes. It shares
+   dr_drills/drills/phases.py with drills.
+4. dr_drills/failover/executor.py observes, journals and runs one step at a time, through the `DatabaseDriver` for
+   PostgreSQL or MySQL.
+"""
 
 import time
 from collections.abc import Iterable, Sequence

@@ -1,4 +1,12 @@
-"""Makes one recovery point of one server: snapshot, copy what changed into the warm volumes, snapshot those."""
+"""Makes one recovery point of one server: snapshot, copy what changed into the warm volumes, snapshot those.
+
+1. schedule.py starts this module, which takes the server's lease on the target's mover (movers.py).
+2. stacks/recovery_points/capture.py snapshots all disks at one moment.
+3. The movers compare each snapshot with its warm volume and send the differences (playbooks/host/disks/), or rbd.py
+   streams Ceph's diff.
+4. The warm volumes are snapshotted, and stacks/recovery_points/catalogue.py writes the manifest last, into the target's
+   Cinder.
+"""
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -1,4 +1,14 @@
-"""Point-in-time restore into a temporary instance, whose data is compared with the live data and can replace it."""
+"""Point-in-time restore into a temporary instance, whose data is compared with the live data and can replace it.
+
+This module begins the journal, and asks the service's engine for a comparison. For PostgreSQL, the steps are:
+
+1. postgresql.py has a repository host restore the backup into a temporary server
+   (playbooks/host/backup/restore_scratch.py).
+2. That host and the primary survey their data, and postgresql_plan.py derives the changes.
+3. approval.py checks a second person's signature if live data would be overwritten.
+4. postgresql_transfer.py has the primary fetch, load and verify the dump. The call pauses before it commits, so an
+   earlier failure changes nothing.
+"""
 
 from collections.abc import Callable
 from contextlib import ExitStack
