@@ -1,4 +1,8 @@
-"""Turns a fresh Debian root filesystem with a kernel into the boot disk of a virtual machine."""
+"""Turns a fresh Debian root filesystem with a kernel into the boot disk of a virtual machine.
+
+To save time, the guest has no processor mitigations or address randomisation, and does not rebuild its initial RAM
+disk. Quiescing it needs the image property `hw_qemu_guest_agent` and an agent in the guest.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Runs the soak test or a benchmark under load on a lab city. The last line of output is the result as JSON."""
+"""Runs the soak test or a benchmark under load on a lab city. The last line of output is the result as JSON.
+
+A run fails if the checker fails, or if any server has not caught up three minutes after the end. With `--topology`, use
+the environment that deployed that lab. PostgreSQL's test tables are in the schema `soak` of the first application's
+database, which is dropped afterwards.
+"""
 
 import argparse
 import json

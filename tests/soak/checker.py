@@ -1,6 +1,14 @@
 """The independent checker: no acknowledged write is lost, balances add up, and there is one writer at a time.
 
 It shares no code with the clients and ledgers by which the product measures its own drills.
+
+It inserts numbered rows through each proxy and directly on every database host, and records each acknowledgement's
+server, timeline and times. A commit whose wait for the standby was cancelled does not count as acknowledged.
+
+- Every acknowledged row must be in the table.
+- The sums of pgbench's accounts, tellers, branches and history must be equal, and no account may be missing.
+- Each timeline must have only one server. Once a newer timeline has acknowledged a write, no write that was sent later
+  may be acknowledged on an older one.
 """
 
 from collections import defaultdict

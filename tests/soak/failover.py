@@ -1,4 +1,12 @@
-"""The unattended failover benchmark: how long a client outside the sites cannot write after the primary is lost."""
+"""The unattended failover benchmark: how long a client outside the sites cannot write after the primary is lost.
+
+The outage starts just before the fault, and `find_service_restored` finds its end. The p95 uses the nearest-rank
+method. A run fails if it exceeds `--p95-limit` with the failover agents, or if a failover or rejoin does not finish.
+
+Between trials, the old primary must become the synchronous standby, and the agents' rate limit is reset. If the rejoin
+takes longer than REJOIN_TIMEOUT_S, the benchmark runs `recover` and reports that. The mode `lease` stops the failover
+agents, but not the stall watch.
+"""
 
 import math
 import random

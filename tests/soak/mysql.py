@@ -1,4 +1,9 @@
-"""What the soak test and the scaling benchmark do differently for MySQL. The checker and the faults are the same."""
+"""What the soak test and the scaling benchmark do differently for MySQL. The checker and the faults are the same.
+
+The load is sysbench's `oltp_write_only`, whose tables are kept. A replicated counter of primary changes replaces the
+timeline. Instead of balances, the checker requires a constant row count and bulk updates that sum to zero. The scaling
+benchmark also compares the group with a single server on the same host and settings.
+"""
 
 import random
 import re

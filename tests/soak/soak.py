@@ -1,4 +1,23 @@
-"""The soak test: rounds of random faults under load, each followed by recovery and by the checker."""
+"""The soak test: rounds of random faults under load, each followed by recovery and by the checker.
+
+schedule.py defines the kinds of fault and their durations. A `second-failure` counts as two faults. The failover
+agents' rate limit is reset before each round.
+
+The test undoes its faults, but does not restart killed or stopped processes or powered-off hosts. A round passes if
+those run again, `status` passes, and the checker passes on every database server. The test may start `recover --yes`
+until the recovery timeout. An acknowledged write that survives only among saved diverged commits counts as lost. A
+failed round leaves a lab that `--topology` names as it is; a replay needs the same cloud, seed and `--kind`.
+
+Round 1 is always the worst `second-failure`: Patroni resumes in mid-cycle after the new primary has lost power. As a
+negative control, it must fail without the leader guard. This loses writes, so remove the lab afterwards:
+
+    guard=/usr/local/lib/govcloud/playbooks/host/database/patroni_guard.py
+    edit="sed -i 's/LeaderGuard(daemon.ha)/pass/' $guard"
+    restart="systemctl kill --kill-who=main -s KILL patroni"
+    govcloud lab shell topology/quanzhou.yaml citizen-db-donghai-1 -- sh -c "$edit && $restart"
+    govcloud lab shell topology/quanzhou.yaml citizen-db-anxi-1 -- sh -c "$edit && $restart"
+    make soak ON=topology/quanzhou.yaml SEED=1 FAULTS=2 ARGS="--kind second-failure"
+"""
 
 import time
 from collections import Counter

@@ -1,4 +1,7 @@
-"""The false alarm test: packet loss, saturated processors and busy disks must not cause a failover."""
+"""The false alarm test: packet loss, saturated processors and busy disks must not cause a failover.
+
+A run fails if the timeline or the lease holder changes.
+"""
 
 import os
 import subprocess

@@ -1,4 +1,12 @@
-"""Each role on a virtual machine with the packages of Debian's cloud image: its deployment, and a power cut."""
+"""Each role on a virtual machine with the packages of Debian's cloud image: its deployment, and a power cut.
+
+Every QEMU is killed under writes. As a control, at least one guest must lose a file that was not flushed. The guests
+have no periodic writeback, so they lose more than a real server would. However, a write that reached the virtual disk
+survives even without a flush.
+
+Of MySQL's members, only the primary is a virtual machine, because three are too slow for MySQL's fixed timeouts on two
+cores. Its replicas lose power too, and its rows are read before they return.
+"""
 
 import base64
 import gzip
