@@ -1,4 +1,12 @@
-"""Tests whether each service works by using it as a client would. No probe leaves a row or an object behind."""
+"""Tests whether each service works by using it as a client would. No probe leaves a row or an object behind.
+
+A service is served if its probe succeeds through at least one proxy or address. If nothing responds, the result is
+unknown, because the fault may be in the operator's own network.
+
+A database commits a write through each proxy. An application's name is resolved and its readiness path requested, or
+else its agent is queried; a self-managed application without that path is not probed. An object store must have enough
+replicas that can store a write.
+"""
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import replace
