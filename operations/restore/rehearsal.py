@@ -1,4 +1,13 @@
-"""The restore test: it proves that a service's databases, and the files of their applications, can be restored."""
+"""The restore test: it proves that a service's databases, and the files of their applications, can be restored.
+
+For PostgreSQL, it has three parts:
+
+1. It takes a snapshot of each database, restores to that moment from each repository, and compares all checksums.
+2. It loads each database into a temporary one on the primary. Above 128 MiB, it loads only the schema and 100 rows per
+   table, and then a random sample of about 128 MiB, from which it estimates the time of the whole load.
+3. At each site, it restores a test file and verifies a sample of the live files and of their old versions. This covers
+   the applications that use this database service or have no database.
+"""
 
 from datetime import UTC, datetime
 
