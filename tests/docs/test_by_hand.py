@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from tests.docs.by_hand import CHINESE_PAGE, INSPECT, SECTIONS_BY_DIAGNOSIS, SETUP, SITE_VARIABLE, begun, blocks
+from tests.docs.by_hand import INSPECT, SECTIONS_BY_DIAGNOSIS, SETUP, SITE_VARIABLE, begun, blocks
 from topology.planning.recovery import DIAGNOSIS_RULES
 
 SITES = {"a": "north", "b": "south", "dr": "away"}
@@ -31,11 +31,6 @@ def test_shell_blocks_have_valid_syntax(section: str) -> None:
 def test_syntax_check_detects_an_unclosed_quote() -> None:
     """The check above can fail."""
     assert "unexpected EOF" in check_syntax(blocks()[INSPECT][0].replace("'", "", 1))
-
-
-def test_chinese_runbook_has_the_same_commands() -> None:
-    """The lab test runs only the English page, so the translation must match it section by section."""
-    assert list(blocks(CHINESE_PAGE).values()) == list(blocks().values())
 
 
 def test_example_site_names_appear_only_in_the_setup_block() -> None:

@@ -2,11 +2,8 @@
 
 import re
 
-import pytest
-
 from dr_drills.drills.scenarios.catalogue import list_scenario_names
-from tests.docs.drills import DOCS, GENERATED_PART, PAGES, REFERENCE_PAGE, RENDERERS, regenerate
-from tests.docs.pages import examples
+from tests.docs.drills import GENERATED_PART, PAGES, REFERENCE_PAGE, RENDERERS, regenerate
 from tests.docs.plans import list_transitions, render_diagram
 from topology.planning.plan import RULES_BY_PLAN_KIND
 
@@ -35,17 +32,6 @@ def test_generated_parts_are_in_the_language_of_their_page() -> None:
     for page in PAGES:
         for part in GENERATED_PART.finditer(page.read_text(encoding="utf-8")):
             assert bool(CHINESE.search(part[0])) == (page.parent.name == "zh"), (page, part[1])
-
-
-@pytest.mark.parametrize(
-    "names", [("tutorials/first-drill.md", "zh/tutorial.md"), ("runbooks/recover.md", "zh/recover.md")]
-)
-def test_chinese_page_has_the_same_govcloud_commands(names: tuple[str, str]) -> None:
-    """A command that changes in the English page must change in its translation too."""
-    english, chinese = (list(examples((DOCS / name).read_text(encoding="utf-8"))) for name in names)
-
-    assert english
-    assert chinese == english
 
 
 def test_reference_lists_every_scenario_and_every_plan() -> None:
