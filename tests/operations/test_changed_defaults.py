@@ -17,12 +17,16 @@ from stacks.rollout.deployed_topology import MANIFEST_FILE, TOPOLOGY_FOLDER, sav
 from stacks.rollout.options import RunOptions
 from stacks.rollout.plan import PlanReport
 from tests.stacks.commands import open_workspace
+from tests.topology.town import ROOT
+from topology.changes.defaults import list_changed_defaults
 from topology.editing.init import write_template
+from topology.load import load_cloud
 
 ALL = {
     ("records", "sync", "none", "city"),
     ("records", "failover", "lease", "fast"),
     ("records", "strict", "false", "true"),
+    ("records", "audit", "false", "true"),
     ("data-bureau-domains (db)", "size_gb", "∞", "20"),
 }
 DATABASE, TIER = "    kind: postgresql\n", "rpo: 0s,"
@@ -65,6 +69,7 @@ def test_plan_and_the_gate_of_deploy_show_the_changes_until_they_are_deployed(ci
     ("old", "new", "gone"),
     [
         (DATABASE, f"{DATABASE}    sync: city\n", {"sync"}),
+        (DATABASE, f"{DATABASE}    audit: false\n", {"audit"}),
         (TIER, f"{TIER} failover: fast, strict: true,", {"failover", "strict"}),
         (DATABASE, f"{DATABASE}    sync: none\n", {"sync", "failover", "strict"}),
     ],
@@ -85,3 +90,11 @@ def test_unreadable_copy_hides_nothing_and_a_new_cloud_has_no_changes(city: Simp
 
     (city.state / SECRETS_FILE).unlink()
     assert not plan(city).defaults
+
+
+def test_the_bucket_of_an_app_service_gets_a_limit() -> None:
+    """No key can set it, so the operator must learn of it before the deployment."""
+    cloud = load_cloud(ROOT / "topology/quanzhou.yaml")
+    (app,), (store,) = cloud.of_kind("app"), cloud.of_kind("object-store")
+
+    assert (f"{app} ({store})", "size_gb") in {one[:2] for one in list_changed_defaults(cloud, cloud)}

@@ -5,9 +5,10 @@ from typing import NamedTuple
 
 from govcloud.text import Text
 from topology.derived.applications import list_applications
+from topology.derived.dependencies import list_store_apps
 from topology.derived.durability import needs_second_site
 from topology.derived.service_kind import list_databases, list_leased_databases
-from topology.derived.size_limits import compute_size_limit_gb
+from topology.derived.size_limits import compute_default_size_gb, compute_size_limit_gb
 from topology.derived.timings import has_fast_failover
 from topology.model import Cloud
 
@@ -20,6 +21,7 @@ _EFFECTS = {
         "commits always wait for a second site, if need be the DR site", "提交始终等待第二个中心，必要时为灾备中心"
     ),
     "size_gb": Text("writes are refused above this size", "超过此大小后拒绝写入"),
+    "audit": Text("logins, privilege changes and schema changes are recorded", "将记录登录、权限变更和结构变更"),
 }
 
 
@@ -58,6 +60,15 @@ def _find_changed_defaults(cloud: Cloud) -> Iterator[ChangedDefault]:
             yield ChangedDefault(name, "failover", "lease", "fast")
         if needs_second_site(cloud, name) and not (tier and tier.strict):
             yield ChangedDefault(name, "strict", "false", "true")
+        if "audit" not in service.model_fields_set:
+            yield ChangedDefault(name, "audit", "false", "true")
+    yield from _find_new_size_limits(cloud)
+
+
+def _find_new_size_limits(cloud: Cloud) -> Iterator[ChangedDefault]:
+    for store, service in cloud.of_kind("object-store").items():
+        for name in list_store_apps(cloud, store):
+            yield ChangedDefault(f"{name} ({store})", "size_gb", "∞", str(compute_default_size_gb(service)))
     for application in list_applications(cloud):
         for need in application.list_needs("database", "bucket", "folder"):
             if not need.spec.size_gb:
