@@ -24,6 +24,7 @@ from topology.derived.applications import DeclaredApplication
 from topology.derived.protection import Protection, assess_protection
 from topology.derived.service_kind import ANY_DATABASE
 from topology.diagnostics.findings import Finding, Severity
+from topology.diagnostics.rules import Path as KeyPath
 from topology.diagnostics.rules import format_path
 from topology.editing.application_folder import (
     OPTION_BY_KIND,
@@ -32,6 +33,7 @@ from topology.editing.application_folder import (
     choose_files_path,
     choose_service,
     copy_application_files,
+    list_renamed_packages,
     list_service_references,
     read_application_folder,
 )
@@ -198,7 +200,10 @@ def _build_entry(
             fix = Text("remove this command-line option", "请去掉该选项")
             raise WrongUsage(what, code="application-request-invalid", where=OPTION_BY_KIND[kind], fix=fix)
     stored = [key for key, need in source.spec.needs.items() if need.service]
-    described, lines = adapt_description(source, cloud, chosen, files_path, _list_settings(request, stored))
+    settings: dict[KeyPath, object] = dict(_list_settings(request, stored).items())
+    if (template := cloud.templates.get(request.template or "")) and (image := cloud.images.get(template.image)):
+        settings |= list_renamed_packages(source, image.release)
+    described, lines = adapt_description(source, cloud, chosen, files_path, settings)
     head = [f"{key}: {render_flow(value)}" for key, value in entry.items()]
     return {**entry, **described}, [*head, *lines] if lines else []
 

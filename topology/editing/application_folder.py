@@ -29,6 +29,7 @@ from topology.language.suggestions import suggest_value
 from topology.language.yaml_parser import parse_yaml
 from topology.model import Cloud
 from topology.model.applications import Application
+from topology.model.releases import RELEASES, Suite
 
 DESCRIPTION_FILE = "application.yaml"
 EXAMPLES_FOLDER = Path(__file__).parents[2] / "examples"
@@ -187,7 +188,7 @@ def adapt_description(
     cloud: Cloud,
     chosen: Mapping[str, str | None],
     files_path: str,
-    settings: Mapping[tuple[str, ...], object],
+    settings: Mapping[KeyPath, object],
 ) -> tuple[dict[str, Any], list[str]]:
     """Return a ready-made application's entry, as data and YAML lines, with this cloud's services and file paths.
 
@@ -208,6 +209,13 @@ def adapt_description(
         text = set_value(text, keys, setting)
     adapted = parse_yaml(TopologyFile(source.path, source.places.file, text.encode()), _SECTION)
     return adapted.data, list_block_lines(text)
+
+
+def list_renamed_packages(source: ApplicationFolder, suite: Suite) -> dict[KeyPath, str]:
+    """Return the names that a shipped example's packages have in a release, by key path, where they differ."""
+    program, renamed = source.spec.program, RELEASES[suite].renamed
+    names = program.packages if program and source.path.parent == EXAMPLES_FOLDER else ()
+    return {("program", "packages", index): renamed[name] for index, name in enumerate(names) if name in renamed}
 
 
 def choose_files_path(folder: Path, owner: str, application: str) -> str:

@@ -1,5 +1,6 @@
 """The platforms that service hosts can run: Debian releases, oldest first, with their versions, and processors."""
 
+from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
 Suite = Literal["bookworm", "trixie"]
@@ -9,14 +10,19 @@ DEFAULT_IMAGE = "debian-12"
 
 
 class Release(NamedTuple):
+    """`renamed` has this release's names for those packages of the shipped examples that Debian 12 names otherwise."""
+
     python: str
     postgresql: int
     libaio: str
+    renamed: Mapping[str, str] = {}
 
 
 RELEASES: dict[Suite, Release] = {
     "bookworm": Release(python="3.11", postgresql=15, libaio="libaio1"),
-    "trixie": Release(python="3.13", postgresql=17, libaio="libaio1t64"),
+    "trixie": Release(
+        python="3.13", postgresql=17, libaio="libaio1t64", renamed={"python3-multipart": "python3-python-multipart"}
+    ),
 }
 
 Architecture = Literal["amd64", "arm64"]

@@ -389,3 +389,19 @@ def test_files_saved_on_windows_are_added_as_unix_text(run: Run, town: Path, wik
         "opt/run": (b"#!/bin/sh\necho\n", True),
         "etc/wiki/wiki.yml.j2": (b"url: {{ db.url }}\n", False),
     }
+
+
+@pytest.mark.parametrize(
+    ("suite", "package"), [("trixie", "python3-python-multipart"), ("bookworm", "python3-multipart")]
+)
+def test_an_example_gets_the_package_names_of_its_release(run: Run, tmp_path: Path, suite: str, package: str) -> None:
+    """Debian 13's python3-multipart is another library, with which every upload would fail."""
+    path = write_template(tmp_path / "mycity")[0]
+    path.write_text(path.read_text(encoding="utf-8").replace("release: trixie", f"release: {suite}"), encoding="utf-8")
+
+    assert run(
+        "add", path, "health", "permits", "--template", "small-app", "--tier", "standard", "--from", "certificates"
+    )["ok"]
+
+    packages = load_cloud(path).departments["health"].applications["permits"].program.packages
+    assert [name for name in packages if "multipart" in name] == [package]
