@@ -23,7 +23,12 @@ from playbooks.host.mysql.group import Action, Decision, MemberStatus
 from playbooks.host.mysql.metrics import write_metrics
 from playbooks.host.mysql.received_logs import ReceivedLogs
 from playbooks.host.mysql.receiver import Receiver
-from playbooks.host.mysql.second_site import ConfirmationWatch, PartnerRecord, is_receiver_locked_out, require_second_site
+from playbooks.host.mysql.second_site import (
+    ConfirmationWatch,
+    PartnerRecord,
+    is_receiver_locked_out,
+    require_second_site,
+)
 from playbooks.host.mysql.server import Server
 from playbooks.host.mysql.settings import (
     CHECK_PORT,

@@ -1362,10 +1362,10 @@ groups:
           summary: "The data flow {{ $labels.flow }} is not replicating ({{ $labels.code }})"
           summary_zh: "数据流 {{ $labels.flow }} 未在复制（{{ $labels.code }}）"
           action: >-
-            Fix the cause that `govcloud status` names. If the flow stays stopped, save the target's extra rows, and then run `govcloud flow
-            resync`, which deletes them. See docs/how-to/move-data.md#restarting-or-removing-a-flow
+            Fix the cause that `govcloud status` names. If the flow stays stopped, run `govcloud flow resync`, which saves the
+            rows that it replaces in `govcloud_flows.replaced_rows`. See docs/how-to/move-data.md#restarting-or-removing-a-flow
           action_zh: >-
-            排除 `govcloud status` 指出的原因。若数据流仍未恢复，请先保存目标端多出的行，再执行 `govcloud flow resync`，它会删除这些行。参见
+            排除 `govcloud status` 指出的原因。若数据流仍未恢复，请执行 `govcloud flow resync`，它会把被替换的行保存到 `govcloud_flows.replaced_rows`。参见
             docs/how-to/move-data.md#restarting-or-removing-a-flow
           runbook_url: docs/reference/alerts.md#dataflowstopped
       - alert: DataFlowRowsDiffer
@@ -1375,10 +1375,10 @@ groups:
           summary: "{{ $value }} rows differ between the ends of the data flow {{ $labels.flow }}"
           summary_zh: "数据流 {{ $labels.flow }} 两端有 {{ $value }} 行不一致"
           action: >-
-            Fix the cause that `govcloud status` names. If the flow stays stopped, save the target's extra rows, and then run `govcloud flow
-            resync`, which deletes them. See docs/how-to/move-data.md#restarting-or-removing-a-flow
+            Fix the cause that `govcloud status` names. If the flow stays stopped, run `govcloud flow resync`, which saves the
+            rows that it replaces in `govcloud_flows.replaced_rows`. See docs/how-to/move-data.md#restarting-or-removing-a-flow
           action_zh: >-
-            排除 `govcloud status` 指出的原因。若数据流仍未恢复，请先保存目标端多出的行，再执行 `govcloud flow resync`，它会删除这些行。参见
+            排除 `govcloud status` 指出的原因。若数据流仍未恢复，请执行 `govcloud flow resync`，它会把被替换的行保存到 `govcloud_flows.replaced_rows`。参见
             docs/how-to/move-data.md#restarting-or-removing-a-flow
           runbook_url: docs/reference/alerts.md#dataflowrowsdiffer
       # The limit is recorded from the topology, so this also fires for a flow that no host reports.
