@@ -195,7 +195,7 @@ def _find_refused_changes(name: str, old: Service, new: Service) -> Iterator[Pro
     """Yield a problem for each changed setting on which the stored data depends."""
     was, now, path = old.mysql or MysqlSettings(), new.mysql or MysqlSettings(), ("services", name, "mysql")
     for key in ("lower_case_table_names", "time_zone"):
-        if getattr(was, key) != getattr(now, key):
+        if getattr(now, key) not in {getattr(was, key), None}:  # without a time zone, it keeps the deployed one
             message = Text(f"the data of {name} was written with another {key}", f"{name} 的数据是按另一 {key} 写入的")
             yield Problem((*path, key), message, Text("keep the earlier value", "请保留原值"))
     if was.archive and not now.archive:
