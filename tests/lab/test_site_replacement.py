@@ -1,10 +1,12 @@
-"""Both active sites are replaced by docs/runbooks/replace-site.md while clients write: one is lost, one is retired.
+"""Each site is replaced by docs/runbooks/replace-site.md while clients write: two are lost, and one is retired.
 
-The clients and the comparisons use none of govcloud's code.
+The clients and the comparisons use none of govcloud's code. GOVCLOUD_TEST_TOPOLOGY names a running lab that was
+deployed after `add_applications`.
 """
 
 import itertools
 import json
+import os
 import re
 import secrets
 import shutil
@@ -72,6 +74,9 @@ def add_applications(city: DeployedCity) -> None:
 
 @pytest.fixture(scope="module")
 def lab() -> Iterator[DeployedCity]:
+    if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
+        yield DeployedCity(Path(topology).parent)
+        return
     with (
         tempfile.TemporaryDirectory(prefix="govcloud-sites-", dir="/var/tmp") as name,
         deployed(DeployedCity(Path(name), mysql_city.TOPOLOGY), add_applications) as made,
@@ -88,8 +93,8 @@ def rename_site(lab: DeployedCity, old: str, new: str) -> None:
     lab.path.write_text(re.sub(rf"\b{old}\b", new, lab.path.read_text(encoding="utf-8")), encoding="utf-8")
 
 
-def ask_cache(city: ApplicationCity, *commands: str) -> list[str]:
-    return city.run_on(f"{TICKER}-{DR}-1", "python3", "-c", mysql_city.CACHE_CLIENT, *commands).splitlines()
+def ask_cache(city: ApplicationCity, site: str, *commands: str) -> list[str]:
+    return city.run_on(f"{TICKER}-{site}-1", "python3", "-c", mysql_city.CACHE_CLIENT, *commands).splitlines()
 
 
 @dataclass
@@ -114,26 +119,28 @@ class Writers:
 
 
 @contextmanager
-def keep_writing(city: ApplicationCity) -> Iterator[Writers]:
-    """Write rows, objects, files and cache keys through the DR site's proxies, which are never replaced."""
+def keep_writing(city: ApplicationCity, site: str) -> Iterator[Writers]:
+    """Write rows, objects, files and cache keys through the proxies of a site that stays."""
     (values,) = city.read_values(mysql_city.ARCHIVE)
-    values["docs"]["addresses"] = values["docs"]["addresses"][-1:]
-    postgresql = {"conninfo": values["pg"]["url"], "hostaddr": values["pg"]["addresses"][-1], "connect_timeout": 3}
+    local = {host.address for host in city.read_fleet().hosts if host.site == site}
+    for key in ("docs", "pg", "db"):
+        values[key]["addresses"] = [one for one in values[key]["addresses"] if one in local]
+    postgresql = {"conninfo": values["pg"]["url"], "hostaddr": values["pg"]["addresses"][0], "connect_timeout": 3}
 
     def run_postgresql(statement: str) -> bool:
         with psycopg.connect(**postgresql, sslrootcert=str(city.ca_file), autocommit=True) as connection:
             return bool(connection.execute(statement))
 
     def run_mysql(statement: str) -> bool:
-        with closing(mysql_city.connect(city, values["db"], values["db"]["addresses"][-1], 3)) as connection:
+        with closing(mysql_city.connect(city, values["db"], values["db"]["addresses"][0], 3)) as connection:
             return connection.query(statement) >= 0
 
     writes: dict[str, Callable[[str], bool]] = {
         "postgresql": lambda key: run_postgresql(f"INSERT INTO keys_written VALUES ('{key}')"),
         "mysql": lambda key: run_mysql(f"INSERT INTO keys_written VALUES ('{key}')"),
         "objects": lambda key: city.send_s3_request(values, key, "-m", "5", "-XPUT", "-d", key)[1] == "200",
-        "files": lambda key: not city.run_on(f"{TICKER}-{DR}-1", *WRITE_FILE, key),
-        "cache": lambda key: ask_cache(city, f"SET {key} 1") == ["+OK"],
+        "files": lambda key: not city.run_on(f"{TICKER}-{site}-1", *WRITE_FILE, key),
+        "cache": lambda key: ask_cache(city, site, f"SET {key} 1") == ["+OK"],
     }
     for run in (run_postgresql, run_mysql):
         run("CREATE TABLE IF NOT EXISTS keys_written (id char(16) PRIMARY KEY)")
@@ -185,7 +192,7 @@ def assert_site_takes_over(city: ApplicationCity, site: str, other: str) -> None
     """The successor passes a drill as the lost site, and then serves everything when the other site loses power."""
     city.run_drill("site-network-loss", "--site", site)
     city.wait_until_healthy()
-    with keep_writing(city) as writers:
+    with keep_writing(city, site) as writers:
         city.run("lab power off", "--site", other)
         time.sleep(15)  # until the lost site's last acknowledgements cannot arrive any more
         writers.wait_for_writes()
@@ -200,23 +207,32 @@ def kill_deployment(city: ApplicationCity, old: str, new: str) -> None:
     killed.wait()
 
 
+@pytest.mark.first
 def test_a_lost_site_is_replaced(lab: DeployedCity) -> None:
-    replace_lost_site(lab, "north", "harbour")
+    """It had the primaries."""
+    open_city(lab).run("switchover", "--to", "north", "--yes", expect=None)
+    replace_lost_site(lab, "north", "harbour", DR)
     city = open_city(lab)
     assert_site_takes_over(city, "harbour", "south")
     city.run("lab power on", "--site", "south")
     city.run("recover", "--yes")
 
 
-def replace_lost_site(lab: DeployedCity, old: str, new: str) -> None:
+@pytest.mark.last
+def test_a_lost_dr_site_is_replaced(lab: DeployedCity) -> None:
+    """It had the only monitoring server."""
+    replace_lost_site(lab, DR, "inland", "harbour")
+
+
+def replace_lost_site(lab: DeployedCity, old: str, new: str, client_site: str) -> None:
     city = open_city(lab)
-    city.run("switchover", "--to", old, "--yes", expect=None)
-    with keep_writing(city) as writers:
+    city.wait_until_healthy()
+    with keep_writing(city, client_site) as writers:
         city.run("lab power off", "--site", old)
         time.sleep(15)
         writers.wait_for_writes()
         began, cached = time.monotonic(), secrets.token_hex(8)
-        assert ask_cache(city, f"SET {cached} 1") == ["+OK"]
+        assert ask_cache(city, client_site, f"SET {cached} 1") == ["+OK"]
 
         rename_site(lab, old, new)
         city.run("lab up")
@@ -230,7 +246,7 @@ def replace_lost_site(lab: DeployedCity, old: str, new: str) -> None:
     pauses = writers.measure_pauses(began)
     print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
     assert_site_has_all(city, new, writers)
-    assert ask_cache(city, f"EXISTS {cached}") == [":1"]
+    assert ask_cache(city, client_site, f"EXISTS {cached}") == [":1"]
     assert max(pauses.values()) < MAX_PAUSE_S
     assert city.run("plan", "--json").document["destroys"] == []
 
@@ -246,7 +262,7 @@ def test_a_retired_site_is_replaced(lab: DeployedCity) -> None:
     city = open_city(lab)
     (other,) = {one.name for one in city.sites} - {"south", DR}
     city.wait_until_healthy()
-    with keep_writing(city) as writers, census.connect("twocity-south", lab.folder / "clouds.yaml") as old:
+    with keep_writing(city, DR) as writers, census.connect("twocity-south", lab.folder / "clouds.yaml") as old:
         began = time.monotonic()
         city.run("switchover", "--to", other, "--yes", expect=None)
         earlier = lab.path.read_text(encoding="utf-8")
