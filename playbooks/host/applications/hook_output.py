@@ -1,4 +1,7 @@
-"""Shows the output of a running hook, without secrets: all of it in a log, and its latest line as progress."""
+"""Shows the output of a running hook, without secrets: all of it in a log, and its latest line as progress.
+
+A program that buffers its output, such as Python without `-u`, shows nothing until it flushes.
+"""
 
 from __future__ import annotations
 

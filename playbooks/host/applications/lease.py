@@ -1,7 +1,28 @@
 """The lease that lets only one host at a time run a single-instance application (`run: one`).
 
 Every time in this module is a reading of this host's own CLOCK_BOOTTIME. No time is stored or compared between hosts.
-docs/how-to/applications.md explains why the lease is safe.
+
+Each write of the lease record is a compare-and-swap of a random token and of the database's epoch, which changes
+whenever committed writes may have been lost. In PostgreSQL, the epoch consists of the timeline, the server's start
+time and the table's data file. In MySQL, it is the replication group's name. Two instances never run at once:
+
+1. A host may run the program until HOLD_SECONDS after it began its last confirmed write of the lease. A commit that
+   timed out, or whose wait for the synchronous standby was cancelled, is not confirmed.
+2. A standby takes the lease only after it has seen the same token in the same epoch for TAKEOVER_SECONDS, counted from
+   when it received the first query result with that token. Every confirmed write by another host began before that
+   result arrived, because a later write would have changed the token, and the primary of an earlier epoch can no
+   longer commit. The leases of all other hosts therefore ended at least TAKEOVER_SECONDS - HOLD_SECONDS ago.
+3. A host skips that wait only if the record names this host and its lease has not expired, or if the record was
+   written in the current epoch (so no later write was lost) and shows the lease as released, or as held by this host
+   since its last boot.
+4. A host releases the lease only when the program's control group is empty.
+
+When the lease expires, the agent kills the program's control group. If the agent hangs, a kernel timer kills it after
+KILL_GRACE_SECONDS, and `govcloud-application-fence.service` kills the program whenever the agent dies. systemd refuses
+to start the program by hand or at boot.
+
+This assumes that at most one database server acknowledges writes, that the host's kernel and systemd work, and that
+all hosts use the same database, which `rollout` checks. docs/how-to/applications.md lists the limits for users.
 """
 
 from __future__ import annotations
