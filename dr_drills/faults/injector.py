@@ -1,4 +1,21 @@
-"""Injects faults into any deployed cloud, through SSH and Nova only. See docs/how-to/production-drills.md."""
+"""Injects faults into any deployed cloud, through SSH and Nova only. See docs/how-to/production-drills.md.
+
+A plan cannot bypass a fault. A cut exempts one TCP connection, identified by both addresses and ports: the session
+that renews the lease, which only manages faults and probes ports. All other connections from the controller or its
+jump host are dropped, and a cut-off site's OpenStack API is treated as unreachable. Another controller cannot log in
+to a cut-off host either, so its `drill heal` waits for the lease.
+
+An expiring fault cannot cause split-brain:
+
+- No plan relies on a fault. A promotion requires an expired leader lease, a fence or a stopped database, and an
+  injected fault counts as none of these. Takeovers are refused while faults are active, and faults never change fences.
+- A replaced PostgreSQL primary returns without its lease, so no proxy routes to it and Patroni demotes it. Until then,
+  its commits wait for the promoted standby, which does not confirm them.
+- A stopped or killed Patroni passes the boot guard, which checks that no other cluster has taken over.
+- Expiry starts only units that ran before the fault. It skips Patroni if a plan has since stopped it, and disabled or
+  masked units.
+- Expiry starts no application. Only the application agent does.
+"""
 
 import secrets
 import time
