@@ -227,7 +227,7 @@ duties:
 # Without `site`, a drill takes the site that has the primary on that day.
 # 演练：可用场景见 `govcloud drill list`；schedule 为 systemd 日历表达式。不写 site 时，演练针对当天主库所在的中心。
 drills:
-  weekly-site-loss: {scenario: site-network-loss, schedule: "Sat 02:00", window: 2h}
+  weekly-site-loss: {scenario: site-network-loss, schedule: "Sat 02:00", window: 2h, level: full}
   # To also test the DR site without touching production:
   # 还可在不影响生产的前提下检验灾备中心：
   # monthly-test-failover: {scenario: test-failover, schedule: "Wed *-*-8..14 20:00"}
