@@ -78,6 +78,14 @@ def test_findings_give_the_alternative_and_the_line_to_add() -> None:
     assert consent.fix.en.endswith("drills: {allow: [partition, site]}")
 
 
+def test_scheduled_false_alarm_needs_consent_to_a_site_fault() -> None:
+    alarm = {"drills.weekly.scenario": "false-alarm"}
+
+    assert review(alarm) == []
+    ((_, consent),) = review({**alarm, f"{APPLICATIONS}.portal.drills": None})
+    assert consent.fix.en.endswith("drills: {allow: [site]}")
+
+
 def test_topology_without_rehearsals_gets_only_a_remark() -> None:
     """Topologies of earlier releases pass as before, also with --strict."""
     changes = {"rehearsals": None, "services.records.drills": None, "drills.weekly.scenario": "survivor-alone"}

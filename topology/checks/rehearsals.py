@@ -21,10 +21,12 @@ from topology.model import Cloud, Drill, SiteRole
 from topology.model.rehearsals import DrillKind
 
 _NOT_ENABLED = Text("the topology has no `rehearsals` section", "拓扑中没有 `rehearsals`")
+_DISRUPTIONS = SCENARIO_FAULTS | {"false-alarm": (("cut", "site"),)}
+"""A false alarm injects no fault, but its fence cuts off a site as a fault would."""
 
 
 def injects_faults(drill: Drill) -> bool:
-    return drill.level != "tabletop" and drill.scenario in SCENARIO_FAULTS
+    return drill.level != "tabletop" and drill.scenario in _DISRUPTIONS
 
 
 def _list_sites(cloud: Cloud, role: SiteRole) -> list[str]:
@@ -48,7 +50,7 @@ def _list_faults(cloud: Cloud, drill: Drill) -> Iterator[tuple[str, str, str]]:
         "host": ("host", [name for name in hosts if name == drill.host]),
         "primary-host": ("host", [name for name, (service, _) in hosts.items() if service == database]),
     }
-    for fault, target in SCENARIO_FAULTS[drill.scenario] if injects_faults(drill) else ():
+    for fault, target in _DISRUPTIONS[drill.scenario] if injects_faults(drill) else ():
         kind, names = targets[target]
         yield from ((fault, kind, name) for name in names)
 
@@ -86,7 +88,7 @@ def explain_too_few_sites(cloud: Cloud, drill: Drill) -> Text | None:
     """Return an error message if a drill would leave fewer active sites than `rules.min_active_sites`, else None."""
     if not injects_faults(drill):
         return None
-    active, targets = _list_sites(cloud, SiteRole.ACTIVE), {target for _, target in SCENARIO_FAULTS[drill.scenario]}
+    active, targets = _list_sites(cloud, SiteRole.ACTIVE), {target for _, target in _DISRUPTIONS[drill.scenario]}
     loses_site = "site" in targets and (drill.site is None or drill.site in active)
     left, needed = len(active) - loses_site - ("other-site" in targets), cloud.rules.min_active_sites
     if left == len(active) or left >= needed:

@@ -7,6 +7,7 @@ from dr_drills.drills.failover_tools import FailoverTools
 from dr_drills.drills.guards.capacity import list_degraded_applications, list_shortages, list_stale_replicas
 from dr_drills.drills.guards.stop_switch import open_stop_switch
 from dr_drills.drills.planning import PlannedRun
+from dr_drills.drills.resolution import PlannedFault
 from govcloud.errors import GateRefused
 from govcloud.polling import poll
 from govcloud.text import MAX_CHOICES, Text, abbreviate_names
@@ -85,13 +86,16 @@ def estimate_duration(planned: PlannedRun) -> timedelta:
 def compute_impact(planned: PlannedRun) -> DrillImpact:
     """Return the services and applications that a drill affects, directly or as dependents, by kind of failure."""
     cloud, direct = planned.deployed.cloud, dict[DrillKind, set[str]]()
-    for fault in planned.resolved.faults:
+    for fault in _list_disruptions(planned):
         names = direct.setdefault(classify_fault(fault.fault, fault.kind), set())
         names |= list_target_services(cloud, fault.kind, fault.name) | {one.service for one in planned.steps}
-    for one in planned.steps:
-        if one.step.rule.action is StepAction.FENCE:  # a fence cuts off a whole site, whatever the fault was
-            direct.setdefault("site", set()).update(list_target_services(cloud, "site", one.step.target))
     return add_dependents(cloud, direct)
+
+
+def _list_disruptions(planned: PlannedRun) -> list[PlannedFault]:
+    """Return a drill's faults, and each fence as one more: it cuts off a whole site, whatever the fault was."""
+    fenced = (one.step.target for one in planned.steps if one.step.rule.action is StepAction.FENCE)
+    return [*planned.resolved.faults, *(PlannedFault("cut", "site", site, 0.0, None) for site in fenced)]
 
 
 def _iter_refusals(planned: PlannedRun, now: datetime) -> Iterator[GateRefused]:
@@ -99,7 +103,7 @@ def _iter_refusals(planned: PlannedRun, now: datetime) -> Iterator[GateRefused]:
     cloud, end = planned.deployed.cloud, now + estimate_duration(planned)
     yield from _check_data_loss(planned)
     yield from _check_blackouts(cloud, now, end)
-    if planned.resolved.faults:
+    if _list_disruptions(planned):
         impact = compute_impact(planned)
         yield from _check_enabled(cloud)
         yield from _check_consents(cloud, impact)
@@ -203,7 +207,7 @@ def _check_window(cloud: Cloud, now: datetime, end: datetime) -> Iterator[GateRe
 
 def _check_capacity(planned: PlannedRun, affected: Collection[str]) -> Iterator[GateRefused]:
     tools, cloud = planned.tools, planned.deployed.cloud
-    if shortages := list(list_shortages(cloud, planned.resolved.faults)):
+    if shortages := list(list_shortages(cloud, _list_disruptions(planned))):
         yield GateRefused(
             _add_details(
                 Text("not enough capacity would remain during this drill's faults", "该演练的故障发生后，剩余资源不足"),

@@ -165,7 +165,15 @@ def test_drill_that_can_lose_data_never_runs_on_production(world: SimpleNamespac
         require_permitted(plan(world, scenario), production=True, now=IN_WINDOW)
 
 
-@pytest.mark.parametrize("scenario", ["switchover-and-back", "full-failback", "false-alarm"])
+def test_false_alarm_needs_what_a_site_fault_needs(world: SimpleNamespace) -> None:
+    """It injects no fault, but fences a site."""
+    assert list_codes(plan(world, "false-alarm")) == []
+    assert list_codes(plan(world, "false-alarm"), ON_A_TUESDAY) == ["rehearsal-window-closed"]
+    assert list_codes(plan(world, "false-alarm", {"services.records.drills": None})) == ["drill-not-opted-in"]
+    assert list_codes(plan(world, "false-alarm", {"rehearsals": None})) == ["rehearsals-not-enabled"]
+
+
+@pytest.mark.parametrize("scenario", ["switchover-and-back", "full-failback"])
 def test_drill_without_faults_obeys_only_blackouts_and_the_switch(world: SimpleNamespace, scenario: str) -> None:
     """Earlier releases ran these on production without opt-in."""
     old = plan(world, scenario, {"rehearsals": None, "services.records.drills": None})
