@@ -77,7 +77,7 @@ def describe_signing(
         yield Text(
             "this plan needs a second person, but no usable approvers file lists anyone but you; "
             "see docs/how-to/go-live.md#who-may-approve",
-            "该方案须第二人批准，但没有可用的批准人文件，或其中只有您本人；见 docs/how-to/go-live.md#who-may-approve",
+            "该方案须第二人批准，但没有可用的批准人文件，或其中只有您本人；见 docs/zh/go-live.md#批准人",
         )
         return
     names, approval = ", ".join(approvers), f"{plan_file.stem}.approval"

@@ -22,7 +22,7 @@ class BootProblem:
 
 _RECOVER_KEYS = Text(
     "delete the server and run `govcloud deploy PATH --refresh`, or supply its keys (docs/how-to/deploy.md)",
-    "请删除该服务器后执行 `govcloud deploy PATH --refresh`，或手工提供其主机密钥（见 docs/how-to/deploy.md）",
+    "请删除该服务器后执行 `govcloud deploy PATH --refresh`，或手工提供其主机密钥（见 docs/zh/deploy.md）",
 )
 BOOT_PROBLEMS = (
     BootProblem(

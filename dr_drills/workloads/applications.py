@@ -140,7 +140,7 @@ class ApplicationWorkload:
             f"{en}. To delete them, its probe needs `cleanup` steps that find a record by {{mark}} "
             "(docs/how-to/applications.md#probes)",
             f"{zh}。要删除这些记录，其探针须有按 {{mark}} 查找记录的 `cleanup` 步骤"
-            "（见 docs/how-to/applications.md#probes）",
+            "（见 docs/zh/applications.md#探针）",
         )
 
     def _count_transactions(self, reader: TransactionReader) -> None:

@@ -221,7 +221,7 @@ def _verify_probe_can_fail(tools: SmokeTestContext, application: DeployedApplica
     raise SmokeTestFailed(
         f"the probe cannot detect a lost record: a mark that was never written {why.en}. "
         "Correct its read steps (docs/how-to/applications.md#probes)",
-        f"该探测无法发现记录丢失：从未写入的标记{why.zh}。请修正其 read 步骤（见 docs/how-to/applications.md#probes）",
+        f"该探测无法发现记录丢失：从未写入的标记{why.zh}。请修正其 read 步骤（见 docs/zh/applications.md#探针）",
     )
 
 

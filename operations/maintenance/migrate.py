@@ -103,7 +103,7 @@ def open_databases(deployed: DeployedCloud, app: str, to: str) -> Iterator[tuple
     if not (others := [name for name in cloud.of_kind("postgresql") if name != current]):
         fix = Text(
             "declare and deploy the target PostgreSQL service first; see docs/runbooks/maintenance.md",
-            "请先声明并部署目标 PostgreSQL 服务，见 docs/runbooks/maintenance.md",
+            "请先声明并部署目标 PostgreSQL 服务，见 docs/zh/maintenance.md",
         )
         what = Text("the cloud has no other PostgreSQL service to migrate to", "该云没有其他可迁入的 PostgreSQL 服务")
         raise WrongUsage(what, code="migration-target-missing", where="--to", fix=fix)

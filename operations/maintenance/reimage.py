@@ -161,7 +161,7 @@ def reimage_hosts(
                 where=host,
                 fix=Text(
                     "replace the server (docs/runbooks/maintenance.md), or exclude it with --limit",
-                    "请替换该服务器（见 docs/runbooks/maintenance.md），或用 --limit 将其排除",
+                    "请替换该服务器（见 docs/zh/maintenance.md），或用 --limit 将其排除",
                 ),
             )
     for service in list_leased_databases(register.cloud):

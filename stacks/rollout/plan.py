@@ -319,7 +319,7 @@ def _data_loss_error(report: PlanReport) -> GateRefused:
     fixes += (
         Text(
             f"to replace the site {site}, add --retire-site {site} (docs/runbooks/replace-site.md)",
-            f"如需替换中心 {site}，请加上 --retire-site {site}（docs/runbooks/replace-site.md）",
+            f"如需替换中心 {site}，请加上 --retire-site {site}（docs/zh/replace-site.md）",
         )
         for site in dict.fromkeys(stack.site for stack in report.stacks if stack.site not in report.sites)
     )

@@ -13,7 +13,7 @@ from tests.repository.sources import ROOT
 PAGE_PATH = "docs/reference/alerts.md"
 RULES_PATH = "playbooks/roles/monitoring/files/alerts.yml"
 TEMPLATE_VARIABLE = re.compile(r"\{\{ \$(?:labels\.)?(\w+) \}\}")
-MANUAL_PATH = re.compile(r"docs/([a-z/-]+\.md(?:#[a-z0-9-]+)?)")
+MANUAL_PATH = re.compile(r"docs/([a-z/-]+\.md(?:#[\w-]+)?)")
 INTRODUCTION = f"""# Alerts 告警
 
 `make docs` generates this page from the [alert rules](../../{RULES_PATH}), which have the exact conditions.

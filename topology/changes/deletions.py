@@ -15,7 +15,7 @@ from topology.review.data_deletion import TABLE_DELETION, strip_sql_comments
 _USE_TITLE = Text("to show another name, change `title` instead", "如需显示其他名称，请修改 `title`")
 _REPLACE_SITE = Text(
     f"{_USE_TITLE.en}; to replace the data centre, follow docs/runbooks/replace-site.md",
-    f"{_USE_TITLE.zh}；如需替换数据中心，请按 docs/runbooks/replace-site.md 操作",
+    f"{_USE_TITLE.zh}；如需替换数据中心，请按 docs/zh/replace-site.md 操作",
 )
 
 

@@ -14,7 +14,7 @@ from topology.model import RELEASES, Image
 _LFS_POINTER = b"version https://git-lfs"
 _MIGRATE = Text(
     "declare a new service and migrate the data to it (docs/runbooks/maintenance.md)",
-    "请声明新的服务并迁移数据（见 docs/runbooks/maintenance.md）",
+    "请声明新的服务并迁移数据（见 docs/zh/maintenance.md）",
 )
 
 

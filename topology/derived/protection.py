@@ -69,11 +69,11 @@ _DECLARE_DATA = Text(
 )
 _ADD_TRANSACTION = Text(
     "add probe: {write: [...], read: [...]} (docs/how-to/applications.md#probes)",
-    "请添加 probe: {write: [...], read: [...]}（见 docs/how-to/applications.md#probes）",
+    "请添加 probe: {write: [...], read: [...]}（见 docs/zh/applications.md#探针）",
 )
 _ADD_READINESS = Text(
     "add port: PORT and probe: {ready: /PATH} (docs/how-to/applications.md#probes)",
-    "请添加 port: 端口 和 probe: {ready: /路径}（见 docs/how-to/applications.md#probes）",
+    "请添加 port: 端口 和 probe: {ready: /路径}（见 docs/zh/applications.md#探针）",
 )
 
 
@@ -147,7 +147,7 @@ def _find_uncopied_disks(cloud: Cloud, application: DeclaredApplication) -> Prot
         reason = Text("nothing copies its existing servers to another site", "其已有服务器在其他中心没有副本")
         fix = Text(
             "add protect: {to: SITE} (docs/how-to/servers.md)",
-            "请添加 protect: {to: 中心}（见 docs/how-to/servers.md）",
+            "请添加 protect: {to: 中心}（见 docs/zh/servers.md）",
         )
         return Protection(application, ProtectionState.UNPROTECTED, ProtectionCause.NOT_COPIED, reason, fix)
     template = cloud.templates.get(spec.template or "")

@@ -29,7 +29,7 @@ DEBIAN: dict[Suite, Lifetime] = {
         date(2028, 6, 30),
         Text(
             "move these services to Debian 13; see docs/runbooks/maintenance.md#end-of-life",
-            "请将这些服务迁移到 Debian 13；参见 docs/runbooks/maintenance.md#end-of-life",
+            "请将这些服务迁移到 Debian 13；参见 docs/zh/maintenance.md#支持期限",
         ),
         {"dns": "PowerDNS 4.7"},
     ),

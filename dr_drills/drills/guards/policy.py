@@ -142,7 +142,7 @@ def _check_enabled(cloud: Cloud) -> Iterator[GateRefused]:
             where=cloud.name,
             fix=Text(
                 "add `rehearsals` to the topology (docs/how-to/production-drills.md), or run the drill in a lab",
-                "请在拓扑中添加 `rehearsals`（见 docs/how-to/production-drills.md），或在实验环境中执行该演练",
+                "请在拓扑中添加 `rehearsals`（见 docs/zh/production-drills.md），或在实验环境中执行该演练",
             ),
         )
 

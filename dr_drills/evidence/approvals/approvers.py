@@ -59,7 +59,7 @@ class Approvers:
             return Text(f"approvers list signed by {self.party}", f"批准人名单：由 {self.party} 签署")
         return Text(
             f"{self.where} is unsigned, so the operator may have written it (docs/how-to/go-live.md#who-may-approve)",
-            f"{self.where} 未经签署：可能由演练操作员自行写入（见 docs/how-to/go-live.md#who-may-approve）",
+            f"{self.where} 未经签署：可能由演练操作员自行写入（见 docs/zh/go-live.md#批准人）",
         )
 
     def find_identities(self, key: str, who: str) -> tuple[frozenset[str], frozenset[str]]:

@@ -184,7 +184,7 @@ def _read_yaml_mapping(path: Path) -> dict[str, Any]:
 def _invalid_input_error(path: Path, why: str, reason: str) -> InputInvalid:
     fix = Text(
         "correct the file; docs/how-to/deploy.md explains how to regenerate a lock file",
-        "请修正；更新锁定文件的方法见 docs/how-to/deploy.md",
+        "请修正；更新锁定文件的方法见 docs/zh/deploy.md",
     )
     return InputInvalid(
         Text(f"invalid bundle input: {why}", f"软件包配置无效：{reason}"),

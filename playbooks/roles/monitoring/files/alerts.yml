@@ -182,7 +182,7 @@ groups:
           action: >-
             Check the free space on the data volume, and look for errors of `archive_command` in PostgreSQL's log. See
             docs/runbooks/restore.md#wal-archiving
-          action_zh: "检查数据卷的剩余空间，并在 PostgreSQL 日志中查找 `archive_command` 的错误。参见 docs/runbooks/restore.md#wal-archiving"
+          action_zh: "检查数据卷的剩余空间，并在 PostgreSQL 日志中查找 `archive_command` 的错误。参见 docs/zh/restore.md#wal-归档"
           runbook_url: docs/reference/alerts.md#archivebehind
       - alert: ArchiveCommandChanged
         expr: govcloud_pg_archives_to_backups == 0 and on (instance) up{job="patroni", stanza!=""}
@@ -193,7 +193,7 @@ groups:
           action: >-
             Restore `archive_command` as `govcloud status` describes. Then take a full backup, because the archive may have a gap. See
             docs/runbooks/restore.md#schedule-and-retention
-          action_zh: "按 `govcloud status` 的提示恢复 `archive_command`。归档可能存在缺口，随后请做一次全量备份。参见 docs/runbooks/restore.md#schedule-and-retention"
+          action_zh: "按 `govcloud status` 的提示恢复 `archive_command`。归档可能存在缺口，随后请做一次全量备份。参见 docs/zh/restore.md#备份计划与保留期"
           runbook_url: docs/reference/alerts.md#archivecommandchanged
       - alert: SlotLosesWal
         expr: govcloud_pg_endangered_slots > 0
@@ -236,7 +236,7 @@ groups:
           action: >-
             Run `govcloud recover`, and read `journalctl -u govcloud-archive` on the host. Check that the repository has space, because a
             full queue drops WAL. See docs/runbooks/restore.md#wal-archiving
-          action_zh: "执行 `govcloud recover`，并在该主机上查看 `journalctl -u govcloud-archive`。确认备份库仍有空间，因为队列写满后会丢弃 WAL。参见 docs/runbooks/restore.md#wal-archiving"
+          action_zh: "执行 `govcloud recover`，并在该主机上查看 `journalctl -u govcloud-archive`。确认备份库仍有空间，因为队列写满后会丢弃 WAL。参见 docs/zh/restore.md#wal-归档"
           runbook_url: docs/reference/alerts.md#archivequeueold
       - alert: ConnectionsNearlyUsed
         expr: govcloud_pg_connections / govcloud_pg_max_connections > 0.9
@@ -834,7 +834,7 @@ groups:
           summary: "The backups at {{ $labels.instance }} are near their budget or were expired early. Raise volume_gb"
           summary_zh: "{{ $labels.instance }} 的备份接近配额或已被提前清理。请增大 volume_gb"
           action: "Raise the object store's `volume_gb` and run `govcloud deploy`. The volume grows online. See docs/runbooks/restore.md#disk-space"
-          action_zh: "调大对象存储的 `volume_gb` 后执行 `govcloud deploy`，数据卷会在线扩容。参见 docs/runbooks/restore.md#disk-space"
+          action_zh: "调大对象存储的 `volume_gb` 后执行 `govcloud deploy`，数据卷会在线扩容。参见 docs/zh/restore.md#磁盘空间"
           runbook_url: docs/reference/alerts.md#backupbudgettight
       - alert: BackupBudgetExhausted
         expr: govcloud_backup_used_bytes >= govcloud_backup_budget_bytes
@@ -843,7 +843,7 @@ groups:
           summary: "{{ $labels.instance }} has used its backup budget and refuses WAL and backups. Raise volume_gb"
           summary_zh: "{{ $labels.instance }} 的备份配额已用尽，拒绝接收 WAL 与备份。请增大 volume_gb"
           action: "Raise the object store's `volume_gb` and run `govcloud deploy`. The volume grows online. See docs/runbooks/restore.md#disk-space"
-          action_zh: "调大对象存储的 `volume_gb` 后执行 `govcloud deploy`，数据卷会在线扩容。参见 docs/runbooks/restore.md#disk-space"
+          action_zh: "调大对象存储的 `volume_gb` 后执行 `govcloud deploy`，数据卷会在线扩容。参见 docs/zh/restore.md#磁盘空间"
           runbook_url: docs/reference/alerts.md#backupbudgetexhausted
       - alert: BackupBudgetNotEnforced
         expr: time() - govcloud_backup_budget_timestamp_seconds > 3600
@@ -864,7 +864,7 @@ groups:
           action: >-
             Make sure that the repository is reachable and has space. A backup then starts by itself, after which S64 passes in `govcloud
             status`. The alert lasts a day. See docs/runbooks/restore.md#wal-archiving
-          action_zh: "确保该备份库可达且有空间。备份随后会自动开始，完成后 `govcloud status` 中的 S64 即通过。本告警会持续一天。参见 docs/runbooks/restore.md#wal-archiving"
+          action_zh: "确保该备份库可达且有空间。备份随后会自动开始，完成后 `govcloud status` 中的 S64 即通过。本告警会持续一天。参见 docs/zh/restore.md#wal-归档"
           runbook_url: docs/reference/alerts.md#archivewallost
       - alert: DailyBackupOld
         expr: >-
@@ -996,7 +996,7 @@ groups:
           action: >-
             Run `govcloud restore --rehearse`, and fix what it reports. Do not rely on these backups until it passes. See
             docs/runbooks/restore.md#testing-restores
-          action_zh: "执行 `govcloud restore --rehearse` 并排除其报告的问题。通过之前，不要依赖这些备份。参见 docs/runbooks/restore.md#testing-restores"
+          action_zh: "执行 `govcloud restore --rehearse` 并排除其报告的问题。通过之前，不要依赖这些备份。参见 docs/zh/restore.md#恢复测试"
           runbook_url: docs/reference/alerts.md#restorerehearsalfailed
       - alert: RestoreRehearsalOverdue
         expr: time() - max by (database) (govcloud_restore_rehearsal_timestamp_seconds) > 35 * 86400
@@ -1107,7 +1107,7 @@ groups:
           action: >-
             Run `govcloud secrets renew --due`, and find out why the renewal timer did not renew the certificate. See
             docs/runbooks/maintenance.md#certificates-passwords-and-keys
-          action_zh: "执行 `govcloud secrets renew --due`，并查明续期定时器未续期的原因。参见 docs/runbooks/maintenance.md#certificates-passwords-and-keys"
+          action_zh: "执行 `govcloud secrets renew --due`，并查明续期定时器未续期的原因。参见 docs/zh/maintenance.md#证书密码和密钥"
           runbook_url: docs/reference/alerts.md#certificateexpiring
       - alert: NoTimeSource
         expr: govcloud_time_source{declared="1"} == 0
@@ -1165,7 +1165,7 @@ groups:
           summary: "{{ $labels.instance }} accepts no new objects. Raise volume_gb"
           summary_zh: "{{ $labels.instance }} 不再接收新对象。请调大 volume_gb"
           action: "Raise the object store's `volume_gb` and run `govcloud deploy`. The volume grows online. See docs/runbooks/restore.md#disk-space"
-          action_zh: "调大对象存储的 `volume_gb` 后执行 `govcloud deploy`，数据卷会在线扩容。参见 docs/runbooks/restore.md#disk-space"
+          action_zh: "调大对象存储的 `volume_gb` 后执行 `govcloud deploy`，数据卷会在线扩容。参见 docs/zh/restore.md#磁盘空间"
           runbook_url: docs/reference/alerts.md#objectstorefull
       - alert: FileHistoryNearlyFull
         expr: govcloud_objects_history_percent >= 80
@@ -1176,7 +1176,7 @@ groups:
           action: >-
             Raise the need's `history_gb` and run `govcloud deploy`. A full history refuses overwrites and deletions. See
             docs/runbooks/restore.md#what-is-kept
-          action_zh: "调大该依赖项的 `history_gb` 后执行 `govcloud deploy`。历史版本用满后，覆盖和删除会被拒绝。参见 docs/runbooks/restore.md#what-is-kept"
+          action_zh: "调大该依赖项的 `history_gb` 后执行 `govcloud deploy`。历史版本用满后，覆盖和删除会被拒绝。参见 docs/zh/restore.md#历史版本的保留"
           runbook_url: docs/reference/alerts.md#filehistorynearlyfull
       - alert: ObjectsWrittenAlone
         expr: govcloud_objects_alone == 1
