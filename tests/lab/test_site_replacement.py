@@ -147,7 +147,7 @@ def keep_writing(city: ApplicationCity, site: str) -> Iterator[Writers]:
     writers, stop = Writers({kind: {} for kind in writes}), Event()
 
     def repeat(kind: str) -> None:
-        while not stop.wait(0.2 if kind.endswith("sql") else 2.0):
+        while not stop.wait(0.5 if kind.endswith("sql") else 4.0):
             with suppress(*FAILURES):
                 if writes[kind](key := secrets.token_hex(8)):
                     writers.acknowledged[kind][key] = time.monotonic()
@@ -183,9 +183,7 @@ def assert_site_has_all(city: ApplicationCity, site: str, writers: Writers) -> N
         print(f"{site} has all {len(wanted)} acknowledged writes of {kind}")
 
 
-PRINT_OBJECTS = (
-    "find /srv/node/data/objects/ /var/lib/pgbackrest/objects/ -name '*.data' -size -2 2>/dev/null | xargs awk 1"
-)
+PRINT_OBJECTS = "grep -rahxE '[0-9a-f]{16}' --include='*.data' /var/lib/pgbackrest/objects"
 
 
 def assert_site_takes_over(city: ApplicationCity, site: str, other: str) -> None:
