@@ -30,8 +30,9 @@ def drop_data(mysql: MysqlHost) -> None:
 
 
 def assert_closed(mysql: MysqlHost) -> None:
+    """For an unknown account, MySQL pretends a random login method. It gives 1524 if that one is not loaded."""
     for account in ACCOUNTS:
-        with pytest.raises(pymysql.OperationalError, match="1045"):
+        with pytest.raises(pymysql.OperationalError, match=r"1045|1524.*mysql_native_password"):
             mysql.query(account, "SELECT 1")
 
 
