@@ -122,7 +122,7 @@ class LabMachine:
             with contextlib.suppress(OSError):
                 status = Path(f"/proc/{pid}/status").read_text()
                 ids = next(line.split()[1:] for line in status.splitlines() if line.startswith("NSpid:"))
-                if len(ids) > 1 and ids[-1] == "1":
+                if ids[1:] == ["1"]:  # the init of a container on the host has a third ID
                     return pid
         return None
 
