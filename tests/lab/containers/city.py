@@ -28,7 +28,7 @@ IMPORT_OPTIONS = {
 
 
 def import_deliveries(city: DeployedCity) -> None:
-    """Import both compose files, and add nothing to the entries but their probes."""
+    """Import both compose files, and edit nothing in the entries but their probes and one volume."""
     with city.edit() as topology:
         topology["images"]["debian-13"] = topology["images"]["debian-12"] | {
             "file": "images/debian-13.yaml",
@@ -46,6 +46,10 @@ def import_deliveries(city: DeployedCity) -> None:
             probe = yaml.safe_load((DELIVERIES / key / "probe.yaml").read_text(encoding="utf-8"))
             # During a drill on two cores, one write can take 20 s.
             topology["departments"][DEPARTMENT]["applications"][key]["probe"] = probe | {"timeout": "40s"}
+    with city.edit() as topology:
+        # In the folder, its four lock files would take most of an upload's time, and lock nothing on other hosts.
+        wiki = topology["departments"][DEPARTMENT]["applications"]["mediawiki"]["program"]["containers"]["wiki"]
+        wiki["volumes"]["/var/lib/mediawiki/images/lockdir"] = "scratch"
 
 
 def replace_image(city: ApplicationCity, key: str, version: str) -> None:
