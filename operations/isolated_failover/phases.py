@@ -94,7 +94,8 @@ class IsolatedNetwork:
         deployed, plan, credentials = self.test.deployed, self.test.plan, self.test.credentials
         install_base_packages(deployed.cloud, plan, copy, self.hosts, credentials, self.test.bundle)
         data = DATA_DIRECTORIES.get(copy.kind) or get_database_engine(deployed.cloud, copy.service).DATA
-        self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name), data)
+        size_gb = next(one.volume_gb for one in self.test.spec.copies if one.name == copy.name)  # sized for the data
+        self.roles.prepare_storage(copy, self.built.volume_ids.get(copy.name), size_gb, data)
         if copy.kind == "database":
             get_database_engine(deployed.cloud, copy.service).start_server(copy, self.roles)
 

@@ -84,15 +84,14 @@ class RoleRunner:
     credentials: IsolatedCredentials
     stop: Event
 
-    def prepare_storage(self, copy: PlannedTestServer, volume: str | None, data: DataDirectory) -> None:
+    def prepare_storage(self, copy: PlannedTestServer, volume: str | None, size_gb: int, data: DataDirectory) -> None:
         """Mount a test server's volume and, if the server is an object store, start it with no data."""
         roles, variables = [], dict[str, Any]()
         if volume:
-            size = self.inventory.cloud.services[copy.service].volume_gb
             roles.append("disk")
             variables |= {
                 "disk_volume": volume,
-                "disk_gb": size,
+                "disk_gb": size_gb,
                 "disk_path": data.path,
                 "disk_units": list(data.units),
             }
