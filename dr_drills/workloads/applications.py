@@ -139,8 +139,7 @@ class ApplicationWorkload:
         return Text(
             f"{en}. To delete them, its probe needs `cleanup` steps that find a record by {{mark}} "
             "(docs/how-to/applications.md#probes)",
-            f"{zh}。要删除这些记录，其探针须有按 {{mark}} 查找记录的 `cleanup` 步骤"
-            "（见 docs/zh/applications.md#探针）",
+            f"{zh}。要删除这些记录，其探针须有按 {{mark}} 查找记录的 `cleanup` 步骤（见 docs/zh/applications.md#探针）",
         )
 
     def _count_transactions(self, reader: TransactionReader) -> None:

@@ -115,9 +115,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     ),
     INSTANCE_LEASE: PhaseDescription(
         Text("the lease of the application's single instance expires", "应用唯一实例的租约到期"),
-        Text(
-            "the lease of `run: one` (docs/how-to/applications.md)", "`run: one` 的租约（docs/zh/applications.md）"
-        ),
+        Text("the lease of `run: one` (docs/how-to/applications.md)", "`run: one` 的租约（docs/zh/applications.md）"),
     ),
     PROGRAM_START: PhaseDescription(
         Text("the program starts on another host", "程序在另一台主机上启动"),
