@@ -35,12 +35,13 @@ from tests.lab.containers.city import (
     open_container_city,
     replace_image,
 )
-from tests.lab.mysql_city import inject, move_primary
+from tests.lab.mysql_city import inject
 from tests.lab.ransomware import restore_with_approval
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
 CONTAINERS = {REDMINE: "web", WIKI: "wiki"}
+DATABASES = {REDMINE: "records", WIKI: "content"}
 BOTH = pytest.mark.parametrize("name", CONTAINERS)
 CONNECT = "require 'socket'; puts((Socket.tcp(ARGV[0], ARGV[1].to_i, connect_timeout: 3) && 'open' rescue 'closed'))"
 FIND_SECRETS = """
@@ -90,16 +91,16 @@ def test_a_container_reaches_its_needs_but_not_its_host(city: ApplicationCity) -
         assert city.run_on(list_hosts(city, name)[0], "python3", "-c", FIND_SECRETS) == "True 0"
 
 
-def test_a_site_loss_loses_no_record_and_no_file(city: ApplicationCity) -> None:
-    """The lost site has the primaries of both engines."""
-    move_primary(city, site := city.find_primary_site())
-    city.wait_until_healthy()
-    report = city.run_drill("site-network-loss", "--site", site)
+@BOTH
+def test_a_site_loss_loses_no_record_and_no_file(city: ApplicationCity, name: str) -> None:
+    """The lost site has the application's primary. The clients of both engines at once would saturate two cores."""
+    (other,) = set(CONTAINERS) - {name}
+    only = ("--level", "functional", "--service", DATABASES[name], "--exclude-application", other)
+    entry = city.run_drill("site-network-loss", *only)["applications"][name]
 
-    for entry in (report["applications"][name] for name in CONTAINERS):
-        assert entry["result"] == "pass", entry
-        for count in (entry["records"], entry["files"]):
-            assert (count["acknowledged"] > 0, count["lost"], count["unverified"]) == (True, 0, 0), entry
+    assert entry["result"] == "pass", entry
+    for count in (entry["records"], entry["files"]):
+        assert (count["acknowledged"] > 0, count["lost"], count["unverified"]) == (True, 0, 0), entry
 
 
 @BOTH

@@ -15,6 +15,8 @@ $wgMainCacheType = $wgSessionCacheType = 'redis';
 
 $wgEnableUploads = true;
 $wgUploadDirectory = '/var/lib/mediawiki/images';
+// Every request looks for this file, which is among the uploads by default.
+$wgReadOnlyFile = '/etc/mediawiki/read-only';
 $wgHashedUploadDirectory = $wgCapitalLinks = false;
 $wgGroupPermissions['*']['edit'] = $wgGroupPermissions['*']['createaccount'] = false;
 $wgEnableEmail = false;
