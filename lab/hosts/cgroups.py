@@ -62,6 +62,17 @@ def list_pids(name: str) -> Iterator[int]:
                 yield from map(int, (Path(folder) / "cgroup.procs").read_text().split())
 
 
+def find_init_pid(name: str) -> int | None:
+    """Return the PID of the init process of the container in the cgroup, or None if it is not running."""
+    for pid in list_pids(name):
+        with contextlib.suppress(OSError):
+            status = Path(f"/proc/{pid}/status").read_text()
+            ids = next(line.split()[1:] for line in status.splitlines() if line.startswith("NSpid:"))
+            if ids[1:] == ["1"]:  # the init of a container inside that one has a third ID
+                return pid
+    return None
+
+
 def kill(name: str, seconds: float = 5.0) -> bool:
     """Kill all processes in the cgroup; return whether it became empty within `seconds`."""
     with contextlib.suppress(FileNotFoundError):

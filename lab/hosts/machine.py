@@ -118,13 +118,7 @@ class LabMachine:
 
     def init_pid(self) -> int | None:
         """Return the PID of the host's init process or of its QEMU, or None if it is not running."""
-        for pid in cgroups.list_pids(self.group):
-            with contextlib.suppress(OSError):
-                status = Path(f"/proc/{pid}/status").read_text()
-                ids = next(line.split()[1:] for line in status.splitlines() if line.startswith("NSpid:"))
-                if ids[1:] == ["1"]:  # the init of a container on the host has a third ID
-                    return pid
-        return None
+        return cgroups.find_init_pid(self.group)
 
     def container_pid(self) -> int | None:
         """Return the PID through which a running container is entered. QEMU's would lead to this machine's files."""

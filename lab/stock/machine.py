@@ -108,13 +108,7 @@ def _await_boot(console: Path) -> None:
 
 def find_init_pid() -> int | None:
     """Return the PID of the container's init process, or None if it is not running."""
-    for pid in cgroups.list_pids(CGROUP):
-        with contextlib.suppress(OSError):
-            status = Path(f"/proc/{pid}/status").read_text()
-            ids = next(line.split()[1:] for line in status.splitlines() if line.startswith("NSpid:"))
-            if len(ids) > 1 and ids[-1] == "1":
-                return pid
-    return None
+    return cgroups.find_init_pid(CGROUP)
 
 
 def build_nsenter_prefix() -> list[str]:
