@@ -40,7 +40,14 @@ ABSENT_METRICS = {
     *(f"govcloud_mysql_{name}_timestamp_seconds" for name in ("agent", "backup", "backup_copy", "overuse")),
     *(
         f"govcloud_mysql_{name}"
-        for name in ("lag_seconds", "online", "saved_transactions", "serving", "unwritable_tables")
+        for name in (
+            "lag_seconds",
+            "online",
+            "saved_transactions",
+            "serving",
+            "unconfirmed_seconds",
+            "unwritable_tables",
+        )
     ),
     *(f"govcloud_readiness_{name}" for name in ("passed", "timestamp_seconds")),
     *(f"govcloud_redis_{name}" for name in ("replicating", "serving")),

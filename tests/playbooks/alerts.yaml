@@ -330,6 +330,8 @@ MysqlNoPrimary:
   govcloud_mysql_serving{instance="b"}: 0
 MysqlMemberOffline:
   govcloud_mysql_online: [1, 0]
+MysqlWritesStalled:
+  govcloud_mysql_unconfirmed_seconds: [30, 31]
 MysqlMemberBehind:
   govcloud_mysql_lag_seconds: [30, 31]
 MysqlBackupOld:

@@ -25,6 +25,7 @@ def _list_lines(own: MemberStatus, settings: Settings, sizes: Mapping[str, Datab
         "online": own.state == ONLINE,
         "serving": own.is_serving,
         "lag_seconds": own.lag_s,
+        "unconfirmed_seconds": own.unconfirmed_s,
         "unwritable_tables": len(own.unwritable),
         "saved_transactions": sum(one["transactions"] for one in own.saved),
     }

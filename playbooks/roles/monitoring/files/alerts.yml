@@ -296,6 +296,15 @@ groups:
             docs/concepts/mysql.md#failures
           action_zh: "执行 `govcloud recover`。在任一成员上执行 `sudo govcloud-mysql status` 可查看各代理在等待什么。参见 docs/concepts/mysql.md#failures"
           runbook_url: docs/reference/alerts.md#mysqlmemberoffline
+      - alert: MysqlWritesStalled
+        expr: govcloud_mysql_unconfirmed_seconds > 30
+        labels: {rule: S43, severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} completes no writes, because no other site confirms its commits"
+          summary_zh: "{{ $labels.service }} 无法完成写入：没有其他中心确认其提交"
+          action: "Run `govcloud status`. On the other members, check the volume and read `journalctl -u govcloud-mysql-agent`."
+          action_zh: "执行 `govcloud status`。在其他成员上检查数据卷，并查看 `journalctl -u govcloud-mysql-agent`。"
+          runbook_url: docs/reference/alerts.md#mysqlwritesstalled
       - alert: MysqlMemberBehind
         expr: govcloud_mysql_lag_seconds > 30
         for: 1m
