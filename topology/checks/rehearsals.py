@@ -25,7 +25,7 @@ _DISRUPTIONS = SCENARIO_FAULTS | {"false-alarm": (("cut", "site"),)}
 """A false alarm injects no fault, but its fence cuts off a site as a fault would."""
 
 
-def injects_faults(drill: Drill) -> bool:
+def is_disruptive(drill: Drill) -> bool:
     return drill.level != "tabletop" and drill.scenario in _DISRUPTIONS
 
 
@@ -50,7 +50,7 @@ def _list_faults(cloud: Cloud, drill: Drill) -> Iterator[tuple[str, str, str]]:
         "host": ("host", [name for name in hosts if name == drill.host]),
         "primary-host": ("host", [name for name, (service, _) in hosts.items() if service == database]),
     }
-    for fault, target in _DISRUPTIONS[drill.scenario] if injects_faults(drill) else ():
+    for fault, target in _DISRUPTIONS[drill.scenario] if is_disruptive(drill) else ():
         kind, names = targets[target]
         yield from ((fault, kind, name) for name in names)
 
@@ -76,7 +76,7 @@ def compute_declared_impact(cloud: Cloud, drill: Drill) -> DrillImpact:
 
 def explain_data_loss(drill: Drill) -> Text | None:
     """Return why a drill that can lose acknowledged writes is refused on production; None for other drills."""
-    if not (injects_faults(drill) and drill.scenario in TAKEOVER_SCENARIOS):
+    if not (is_disruptive(drill) and drill.scenario in TAKEOVER_SCENARIOS):
         return None
     return Text(
         f"{drill.scenario} can lose acknowledged writes by design, so it never runs on production",
@@ -86,7 +86,7 @@ def explain_data_loss(drill: Drill) -> Text | None:
 
 def explain_too_few_sites(cloud: Cloud, drill: Drill) -> Text | None:
     """Return an error message if a drill would leave fewer active sites than `rules.min_active_sites`, else None."""
-    if not injects_faults(drill):
+    if not is_disruptive(drill):
         return None
     active, targets = _list_sites(cloud, SiteRole.ACTIVE), {target for _, target in _DISRUPTIONS[drill.scenario]}
     loses_site = "site" in targets and (drill.site is None or drill.site in active)
@@ -101,11 +101,11 @@ def explain_too_few_sites(cloud: Cloud, drill: Drill) -> Text | None:
 
 def list_production_refusals(cloud: Cloud, drill: Drill) -> list[Text]:
     """Return the reasons why a declared drill would be refused on production, ignoring time windows and blackouts."""
-    obstacle = find_drill_obstacle(cloud, drill.scenario, drill.link or "") if injects_faults(drill) else None
+    obstacle = find_drill_obstacle(cloud, drill.scenario, drill.link or "") if is_disruptive(drill) else None
     never = explain_data_loss(drill) or (obstacle and obstacle.reason) or explain_too_few_sites(cloud, drill)
     if never:
         return [never]
-    reasons = [_NOT_ENABLED] if injects_faults(drill) and cloud.rehearsals is None else []
+    reasons = [_NOT_ENABLED] if is_disruptive(drill) and cloud.rehearsals is None else []
     if names := [one.name for one in list_missing_consents(cloud, compute_declared_impact(cloud, drill))]:
         reasons.append(
             Text(

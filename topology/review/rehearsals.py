@@ -11,7 +11,7 @@ from topology.checks.rehearsals import (
     compute_declared_impact,
     explain_data_loss,
     explain_too_few_sites,
-    injects_faults,
+    is_disruptive,
     list_tested_applications,
 )
 from topology.derived.applications import find_application, list_applications
@@ -39,9 +39,7 @@ def list_windows(cloud: Cloud) -> tuple[RehearsalWindow, ...]:
 
 def _list_production_drills(cloud: Cloud) -> dict[str, Drill]:
     """Return the scheduled drills that inject faults into production; none without a `rehearsals` section."""
-    return {
-        name: one for name, one in cloud.drills.items() if cloud.rehearsals and one.schedule and injects_faults(one)
-    }
+    return {name: one for name, one in cloud.drills.items() if cloud.rehearsals and one.schedule and is_disruptive(one)}
 
 
 def describe_lab_only_schedules(cloud: Cloud) -> Iterator[Text]:
@@ -49,7 +47,7 @@ def describe_lab_only_schedules(cloud: Cloud) -> Iterator[Text]:
 
     A warning would make older topologies fail with --strict.
     """
-    names = [name for name, drill in cloud.drills.items() if drill.schedule and injects_faults(drill)]
+    names = [name for name, drill in cloud.drills.items() if drill.schedule and is_disruptive(drill)]
     if names and cloud.rehearsals is None:
         yield Text(
             f"without a `rehearsals` section, these scheduled drills run only in a lab: {abbreviate_names(names).en}",
