@@ -56,7 +56,7 @@ def list_untested(plan: IsolatedFailoverPlan) -> list[StoredMessage]:
         Text("scheduled jobs, mail, and calls to systems outside the test", "定时任务、邮件，以及对测试之外系统的调用"),
     ]
     if plan.list_copies("store"):
-        texts.append(Text("the age of the files in buckets and folders", "存储桶与共享目录中文件的滞后时间"))
+        texts.append(Text("the age of the files in buckets and folders", "存储桶与共享文件夹中文件的滞后时间"))
     return [to_stored_message(text) for text in texts]
 
 
