@@ -61,19 +61,48 @@ RELEASE_GROUPS = {
         "lab/test_local_faults.py",
     ),
     "stack-faults": ("lab/test_booting.py", "lab/test_faults.py", "lab/test_kill.py"),
-    "recover-hosts": ("lab/test_recover_hosts.py", "lab/test_recover_partial.py"),
-    "cold-start": ("lab/test_cold_start.py", "lab/test_expired_certificates.py", "lab/test_disaster_recovery.py"),
-    "partial-faults": ("lab/test_partial_faults.py", "lab/test_member_stalls.py"),
-    "drills": ("lab/test_drills.py", "lab/test_drill_refusal.py", "lab/test_dashboard.py"),
-    "database": ("lab/test_database.py", "lab/test_pooler.py"),
-    "database-faults": ("lab/test_missed_promotion.py", "lab/test_storage_limits.py"),
+    "small-city-drills": (
+        "lab/test_dashboard.py",
+        "lab/test_drill_",
+        "lab/test_production_",
+        "lab/test_timers.py",
+    ),
+    "small-city-faults": (
+        "lab/test_failover_under_load.py",
+        "lab/test_member_stalls.py",
+        "lab/test_partial_faults.py",
+        "lab/test_tenant_accidents.py",
+    ),
+    "small-city-recovery": (
+        "lab/test_cold_start.py",
+        "lab/test_expired_certificates.py",
+        "lab/test_interrupted_operations.py",
+        "lab/test_recover_",
+    ),
+    "small-city-disasters": (
+        "lab/test_disaster_recovery.py",
+        "lab/test_incident_closing.py",
+        "lab/test_second_site.py",
+    ),
+    "both-cities": ("lab/test_by_hand.py", "lab/test_dr_moves.py", "lab/test_drills.py"),
+    "demo-city": ("lab/test_rebuild.py", "lab/test_restore.py", "lab/test_serve.py"),
+    "database": (
+        "lab/test_database.py",
+        "lab/test_missed_promotion.py",
+        "lab/test_pooler.py",
+        "lab/test_storage_limits.py",
+    ),
+    "applications": ("lab/test_applications.py", "lab/test_application_needs.py", "lab/test_database_collation.py"),
+    "application-changes": ("lab/test_application_changes.py", "lab/test_application_files.py"),
     "mysql-faults": (
         "lab/test_mysql.py::test_the_primary_keeps_serving",
         "lab/test_mysql.py::test_commits_do_not_wait",
         "lab/test_mysql.py::test_a_failed_primary",
         "lab/test_mysql.py::test_a_member_",
         "lab/test_mysql.py::test_a_short_cut",
+        "lab/test_mysql_tenants.py",
     ),
+    "mysql": ("lab/test_mysql.py", "lab/test_mysql_production_drills.py"),
     "mysql-application-restores": (
         "lab/test_mysql_applications.py::test_one_restore",
         "lab/test_mysql_applications.py::test_a_restore",
@@ -102,8 +131,9 @@ RELEASE_GROUPS = {
     "containers": ("lab/containers/",),
     "whole-servers": ("lab/whole_servers/",),
     "stock": ("stock/",),
+    "local-servers": ("examples/", "operations/", "playbooks/"),
 }
-"""Prefixes of test IDs below tests/. They join files that share a lab, and split files that would exceed an hour."""
+"""Prefixes of test IDs below tests/. They join files that share a lab, and split files that would take over 90 minutes."""
 
 
 def find_suite(test_id: str, markers: AbstractSet[str]) -> str:

@@ -12,13 +12,15 @@ import yaml
 from lab.down import tear_down_lab
 from lab.layout import DEFAULT_CACHE, RUN_DIR, LabLayout
 from lab.up import LabStartResult, start_lab
+from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.serve.deployed_city import SMALL_CITY, THIRD_PARTY_FOLDER, DeployedCity, deployed, require_lab
 from tests.soak.city import LabCity, open_city
+from tests.soak.mysql_city import MysqlCity
 from topology.model import Cloud
 
 CITY = Path(__file__).parent / "city.yaml"
 SMALL_CITY_VARIABLE = "GOVCLOUD_TEST_SMALL_CITY"
-SHARED_LABS = ("small_city", "demo_city", "soak_city", "testcity")
+SHARED_LABS = ("small_city", "demo_city", "soak_city", "application_city", "mysql_group_city", "testcity")
 """The fixtures whose lab serves several modules, in the order in which their tests run."""
 RUNNING_LABS = pytest.StashKey[dict[str, ExitStack]]()
 APPLICATION_OWNER = """\
@@ -83,6 +85,20 @@ def soak_city(pytestconfig: pytest.Config) -> Iterator[LabCity]:
     topology = os.environ.get("GOVCLOUD_TEST_TOPOLOGY")
     with register_lab(pytestconfig, "soak_city") as lifetime:
         yield lifetime.enter_context(open_city(Path(topology) if topology else None))
+
+
+@pytest.fixture(scope="session")
+def application_city(pytestconfig: pytest.Config) -> Iterator[ApplicationCity]:
+    """A city of applications_city.yaml, or the running lab of GOVCLOUD_TEST_TOPOLOGY. Added examples stay in it."""
+    with register_lab(pytestconfig, "application_city") as lifetime:
+        yield lifetime.enter_context(open_application_city())
+
+
+@pytest.fixture(scope="session")
+def mysql_group_city(pytestconfig: pytest.Config) -> Iterator[ApplicationCity]:
+    """A city of tests/soak/mysql_city.yaml, or the running lab of GOVCLOUD_TEST_TOPOLOGY."""
+    with register_lab(pytestconfig, "mysql_group_city") as lifetime:
+        yield lifetime.enter_context(open_application_city(MysqlCity.DEFAULT_TOPOLOGY))
 
 
 @pytest.fixture(scope="session")

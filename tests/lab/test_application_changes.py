@@ -10,7 +10,6 @@ import socket
 import ssl
 import subprocess
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 import psycopg
@@ -20,7 +19,6 @@ from govcloud.errors import OutsideFailed
 from tests.lab.application_city import (
     ApplicationCity,
     list_ready_instances,
-    open_application_city,
 )
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
@@ -41,9 +39,8 @@ LOGIN_REFUSED = "pg_hba.conf|permission denied|authentication failed|not permitt
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[ApplicationCity]:
-    with open_application_city() as opened:
-        yield opened
+def city(application_city: ApplicationCity) -> ApplicationCity:
+    return application_city
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,6 @@ import os
 import secrets
 import shlex
 import time
-from collections.abc import Iterator
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
@@ -19,7 +18,7 @@ import pytest
 from lab.layout import resolve_layout
 from lab.shell import build_shell_argv
 from playbooks.host.applications.files import write_file
-from tests.lab.application_city import ApplicationCity, list_ready_instances, open_application_city
+from tests.lab.application_city import ApplicationCity, list_ready_instances
 from tests.lab.command import Govcloud, RunningCommand
 from tests.lab.ransomware import DESTROY, restore_with_approval
 from tests.lab.serve.approvers import create_approvers
@@ -71,10 +70,9 @@ print(f"{action}: {measure(100, 16 << 10):.1f} files of 16 KiB a second, {measur
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[ApplicationCity]:
-    with open_application_city() as opened:
-        opened.add_application("petitions", "hotline", "redmine")
-        yield opened
+def city(application_city: ApplicationCity) -> ApplicationCity:
+    application_city.add_application("petitions", "hotline", "redmine")
+    return application_city
 
 
 @pytest.fixture(autouse=True)

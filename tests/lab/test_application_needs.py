@@ -15,7 +15,7 @@ import pytest
 from govcloud.polling import wait_until
 from health.probes.gslb import resolve_name
 from inventories.applications import ApplicationInstance
-from tests.lab.application_city import ApplicationCity, open_application_city
+from tests.lab.application_city import ApplicationCity
 from tests.lab.serve.approvers import create_approvers
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(1800)]
@@ -48,11 +48,12 @@ class Tenants:
 
 
 @pytest.fixture(scope="module")
-def tenants() -> Iterator[Tenants]:
+def tenants(application_city: ApplicationCity) -> Iterator[Tenants]:
+    city = application_city
     registry, neighbour = (f"{name}{secrets.token_hex(2)}" for name in ("registry", "neighbour"))
     stored = (f"petitions_{key}_{need}" for key in (registry, neighbour) for need in NEEDS)
     retire = [word for name in stored for word in ("--retire-data", name)]
-    with open_application_city() as city, city.restore_afterwards(city.path, *retire):
+    with city.restore_afterwards(city.path, *retire):
         city.run("lab up", "--boot", "all")
         with city.edit_applications("petitions") as applications:
             applications[neighbour] = {"template": "external", "tier": "important", "needs": NEEDS}

@@ -4,7 +4,6 @@ GOVCLOUD_TEST_TOPOLOGY names a copy of applications_city.yaml that is deployed o
 raised. The tests edit that copy. The applications stay in it, and a later run uses them again.
 """
 
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -12,7 +11,6 @@ import pytest
 from tests.lab.application_city import (
     ApplicationCity,
     list_ready_instances,
-    open_application_city,
     wait_for_single_instance,
     watch_processes,
 )
@@ -26,9 +24,8 @@ OTHER_SITE = {"north": "south", "south": "north"}
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[ApplicationCity]:
-    with open_application_city() as opened:
-        yield opened
+def city(application_city: ApplicationCity) -> ApplicationCity:
+    return application_city
 
 
 @pytest.fixture(scope="module")

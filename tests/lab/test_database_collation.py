@@ -8,7 +8,7 @@ import secrets
 import pytest
 
 from govcloud.polling import wait_until
-from tests.lab.application_city import open_application_city
+from tests.lab.application_city import ApplicationCity
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
@@ -18,11 +18,13 @@ READ = "SELECT string_agg(name, ' ' ORDER BY name) || ' ' || current_setting('Ti
 EXPECTED = "陈一 李四 张三 Asia/Urumqi"
 
 
-def test_every_replica_and_backup_host_opens_a_database_with_a_chinese_locale() -> None:
+def test_every_replica_and_backup_host_opens_a_database_with_a_chinese_locale(
+    application_city: ApplicationCity,
+) -> None:
     """The locale is installed while the servers run. A database with a table then keeps its collation."""
-    key = f"names{secrets.token_hex(2)}"
+    city, key = application_city, f"names{secrets.token_hex(2)}"
     name, need = f"petitions_{key}_db", {"database": "records", "connections": 3, "size_gb": 1}
-    with open_application_city() as city, city.restore_afterwards(city.path, "--retire-data", name):
+    with city.restore_afterwards(city.path, "--retire-data", name):
 
         def declare(**options: str) -> None:
             with city.edit_applications("petitions") as applications:

@@ -7,7 +7,6 @@ import gzip
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from datetime import UTC, datetime
 from functools import partial
@@ -18,7 +17,7 @@ import pytest
 
 from govcloud.polling import wait_until
 from playbooks.host.files import replace_text
-from tests.lab.application_city import ApplicationCity, open_application_city
+from tests.lab.application_city import ApplicationCity
 from tests.lab.mysql_city import (
     ARCHIVE,
     SERVICE,
@@ -35,7 +34,6 @@ from tests.lab.mysql_city import (
     wait_for_group,
 )
 from tests.lab.ransomware import query_kept_instance, restore_with_approval
-from tests.soak.mysql_city import MysqlCity
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
@@ -67,9 +65,8 @@ print(*(one.id for one in backup.Repository(loaded).list_snapshots()))
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[ApplicationCity]:
-    with open_application_city(MysqlCity.DEFAULT_TOPOLOGY) as opened:
-        yield opened
+def city(mysql_group_city: ApplicationCity) -> ApplicationCity:
+    return mysql_group_city
 
 
 @pytest.mark.parametrize("site", ["north", "south"])

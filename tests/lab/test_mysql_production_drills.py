@@ -10,31 +10,24 @@ from types import SimpleNamespace
 import pytest
 
 from lab.layout import resolve_layout
-from tests.lab.application_city import ApplicationCity, open_application_city
+from tests.lab.application_city import ApplicationCity
 from tests.lab.command import Govcloud
 from tests.lab.mysql_city import SITES, name_member, run_sysbench, wait_for_group
 from tests.lab.serve.production import allow_drills, build_production_command
-from tests.soak.mysql_city import MysqlCity
 from topology.load import load_cloud
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
 
 @pytest.fixture(scope="module")
-def city() -> Iterator[ApplicationCity]:
-    """The stop switch needs etcd."""
-    with open_application_city(MysqlCity.DEFAULT_TOPOLOGY) as opened:
-        with opened.edit_topology() as document:
-            quorum = {
-                "kind": "etcd",
-                "tier": "critical",
-                "department": "operator",
-                "placement": dict.fromkeys(SITES, 1),
-            }
-            document["services"]["quorum"] = quorum
-        opened.run("bundle")
-        opened.deploy()
-        yield opened
+def city(mysql_group_city: ApplicationCity) -> ApplicationCity:
+    """The stop switch needs etcd, which stays in the lab."""
+    quorum = {"kind": "etcd", "tier": "critical", "department": "operator", "placement": dict.fromkeys(SITES, 1)}
+    with mysql_group_city.edit_topology() as document:
+        document["services"]["quorum"] = quorum
+    mysql_group_city.run("bundle")
+    mysql_group_city.deploy()
+    return mysql_group_city
 
 
 @pytest.fixture
