@@ -51,6 +51,19 @@ places = [*pathlib.Path("/proc").glob("[0-9]*/cmdline"), *pathlib.Path("/etc/sys
 text = subprocess.run(["cat", *places], capture_output=True).stdout + subprocess.check_output(["journalctl", "-ao", "export"])
 print(b"govcloud-container-" in text, sum(secret.encode() in text for secret in secrets))
 """
+LOG_TO_JOURNAL = """
+systemctl stop govcloud-application redmine
+systemctl set-environment RAILS_LOG_TO_STDOUT=1
+systemctl start govcloud-application
+"""
+"""Makes the installed Redmine log as the image does."""
+USE_KERNEL_OVERLAY = """
+systemctl stop govcloud-application govcloud-container-web
+mount -t tmpfs none /var/lib/containers/storage
+rm -rf /run/containers/storage
+systemctl start govcloud-application
+"""
+"""A lab host's root is an overlay, on which Podman uses the slower fuse-overlayfs. A real host does not need that."""
 
 
 @pytest.fixture(scope="module")
@@ -205,15 +218,18 @@ def test_a_request_takes_at_most_a_tenth_longer_than_without_a_container(city: A
     city.add_application(DEPARTMENT, "direct", "redmine", "--database", "records", "--dr-count", "0")
     site, client = city.find_primary_site(), ProbeClient(city.read_credentials(), 30.0)
     names = (f"{DEPARTMENT}-direct", REDMINE)
-    addresses = [
-        next(one.address for one in city.read_application(name).instances if one.site == site) for name in names
-    ]
+    instances = [next(one for one in city.read_application(name).instances if one.site == site) for name in names]
+    unused = [host.name for host in city.read_fleet().hosts if host.service in {DATABASES[WIKI], "caches"}]
     seconds: list[list[float]] = [[], []]
-    for _ in range(600):
-        for address, measured in zip(addresses, seconds, strict=True):
-            began = time.perf_counter()
-            client.get(f"https://{address}/login").require_ok()
-            measured.append(time.perf_counter() - began)
+    with inject(city, "power", "host", *unused, *list_hosts(city, WIKI)):
+        for name, instance, script in zip(names, instances, (LOG_TO_JOURNAL, USE_KERNEL_OVERLAY), strict=True):
+            city.run_on(instance.name, "sh", "-ec", script)
+            assert wait_until(lambda n=name, i=instance: i in list_ready_instances(city.read_application(n)), 180, 2)
+        for _ in range(600):
+            for instance, measured in zip(instances, seconds, strict=True):
+                began = time.perf_counter()
+                client.get(f"https://{instance.address}/login").require_ok()
+                measured.append(time.perf_counter() - began)
 
     direct, contained = (statistics.median(measured[100:]) for measured in seconds)
     print(f"median of 500 requests: {direct * 1000:.2f} ms directly, {contained * 1000:.2f} ms in a container")
