@@ -100,7 +100,7 @@ OUTAGE_PHASES: dict[str, PhaseDescription] = {
     ),
     TAKE_OVER: PhaseDescription(
         Text("the standby acquires the lease and is promoted", "备库取得租约并提升为主库"),
-        Text("measured (docs/benchmarks.md, n=20)", "实测（docs/benchmarks.md，20 次）"),
+        Text("measured (docs/benchmarks.md, Patroni alone)", "实测（docs/benchmarks.md，仅靠 Patroni）"),
     ),
     STANDBY_LOSS: PhaseDescription(
         Text("commits wait until the failed synchronous standby is dropped", "提交等待，直至剔除失效的同步备库"),
