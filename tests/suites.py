@@ -92,7 +92,7 @@ RELEASE_GROUPS = {
         "lab/test_pooler.py",
         "lab/test_storage_limits.py",
     ),
-    "applications": ("lab/test_applications.py", "lab/test_application_needs.py", "lab/test_database_collation.py"),
+    "application-needs": ("lab/test_application_needs.py", "lab/test_database_collation.py"),
     "application-changes": ("lab/test_application_changes.py", "lab/test_application_files.py"),
     "mysql-faults": (
         "lab/test_mysql.py::test_the_primary_keeps_serving",

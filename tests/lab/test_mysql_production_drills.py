@@ -16,12 +16,12 @@ from tests.lab.mysql_city import SITES, name_member, run_sysbench, wait_for_grou
 from tests.lab.serve.production import allow_drills, build_production_command
 from topology.load import load_cloud
 
-pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.last, pytest.mark.timeout(3600)]
 
 
 @pytest.fixture(scope="module")
 def city(mysql_group_city: ApplicationCity) -> ApplicationCity:
-    """The stop switch needs etcd, which stays in the lab."""
+    """The stop switch needs etcd, which stays in the lab. These tests therefore run last."""
     quorum = {"kind": "etcd", "tier": "critical", "department": "operator", "placement": dict.fromkeys(SITES, 1)}
     with mysql_group_city.edit_topology() as document:
         document["services"]["quorum"] = quorum
