@@ -14,6 +14,8 @@ from tests.lab.fault_proxy import Fault
 from tests.lab.serve.deployed_city import DeployedCity, require_lab
 from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment
+from topology.addressing.ledger import ledger_path, load_address_plan, write_ledger
+from topology.load import load_cloud
 
 LIMIT_S = 900
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2 * LIMIT_S)]
@@ -33,6 +35,8 @@ def twin(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment
         )
         twin.change(("zones", city.cloud.model_dump(mode="json", exclude_defaults=True)["zones"]))
         twin.add(archive=town.department("plain"))
+        # The controllers share a folder, so each would take the ledger that the other writes for an edit.
+        write_ledger(ledger_path(twin.path), load_address_plan(load_cloud(twin.path), twin.path).ledger)
         with twin.proxy:
             yield twin
     finally:
