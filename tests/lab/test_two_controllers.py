@@ -14,8 +14,7 @@ from tests.lab.fault_proxy import Fault
 from tests.lab.serve.deployed_city import DeployedCity, require_lab
 from tests.lab.single_site import LAB
 from tests.lab.two_sites import TwoSiteDeployment
-from topology.addressing.ledger import ledger_path, load_address_plan, write_ledger
-from topology.load import load_cloud
+from tests.topology.change_rules.prefecture import record_addresses
 
 LIMIT_S = 900
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2 * LIMIT_S)]
@@ -36,7 +35,7 @@ def twin(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TwoSiteDeployment
         twin.change(("zones", city.cloud.model_dump(mode="json", exclude_defaults=True)["zones"]))
         twin.add(archive=town.department("plain"))
         # The controllers share a folder, so each would take the ledger that the other writes for an edit.
-        write_ledger(ledger_path(twin.path), load_address_plan(load_cloud(twin.path), twin.path).ledger)
+        record_addresses(twin.path)
         with twin.proxy:
             yield twin
     finally:
