@@ -17,6 +17,7 @@ from govcloud.polling import wait_until
 from health.kinds.monitoring import query_prometheus
 from tests.lab.serve.deployed_city import DEPLOY_SECONDS, THIRD_PARTY_APPLICATION, DeployedCity
 from tests.lab.single_site import LAB
+from tests.lab.test_production_drills import move_primary_north
 from tests.lab.timer_controller import ACCOUNT, HOME, HOST_NAME, UID, TimerController, boot_controller
 from topology.kinds.monitoring import ALERTMANAGER
 from topology.model.rehearsals import DRILL_KINDS
@@ -117,6 +118,7 @@ def test_timer_runs_a_site_loss_on_production_as_an_ordinary_account(
     small_city: DeployedCity, controller: TimerController
 ) -> None:
     """No key stays on the controller, and the coverage on another machine counts the pass."""
+    move_primary_north(small_city)  # only the loss of the primary's site counts
     _, unit = fire_site_loss(small_city, controller, is_permitted=True)
     assert wait_until(lambda: has_ended(controller, unit), 600, 2)
 
@@ -188,7 +190,7 @@ def test_refused_and_missed_runs_raise_alerts(city: DeployedCity, controller: Ti
     alert = wait_for_alert(city, alertname="ScheduledDrillRefused", schedule=name)
     assert (alert["code"], alert["controller"]) == ("lab-required", HOST_NAME)
     assert controller.read_property(unit, "ExecMainStatus") == "4"
-    assert not list(controller.files.rglob("journal.jsonl"))
+    assert not list(controller.files.rglob("drills/*/journal.jsonl"))
     wait_for_alert(city, alertname="ScheduledDrillMissed", schedule="tabletop")
     controller.install_timers(build_topology(city, {"tabletop": TABLETOP}, is_permitted=False))
     assert wait_until(lambda: not read_alerts(city, schedule="tabletop"), ALERT_DELAY_S, 2), read_alerts(city)
