@@ -77,6 +77,7 @@ class UpstreamWatch:
         self._get_remote, ha.get_remote_member = ha.get_remote_member, self.get_remote_member
         self._is_primary = self._rewind.check_leader_is_not_in_recovery
         self._rewind.check_leader_is_not_in_recovery = self.is_upstream_primary
+        self._is_lagging, ha.is_lagging = ha.is_lagging, self.is_lagging
 
     def get_remote_member(self, member: Any = None) -> Any:
         remote = self._get_remote(member)
@@ -96,6 +97,16 @@ class UpstreamWatch:
         if servers and not any(one.is_up and one.timeline and now - one.asked_at < CALM_SECONDS for one in servers):
             return False
         return self._is_primary(login)
+
+    def is_lagging(self, position: int) -> bool:
+        """Let a standby that streams from its upstream lead a standby cluster, whatever position the last leader had.
+
+        After a rewind or a re-seed, that position is on an abandoned timeline, and can be far ahead of the primary.
+        """
+        ha = self._ha
+        if ha.is_standby_cluster() and ha.cluster.is_unlocked() and ha.state_handler.replication_state() == "streaming":
+            return False
+        return bool(self._is_lagging(position))
 
     def _list_addresses(self) -> list[str]:
         source = global_config.get_standby_cluster_config() if global_config.is_synchronous_mode_strict else None

@@ -65,3 +65,22 @@ def test_dr_standby_that_is_ahead_follows_the_successor_without_a_rewind(etcd_po
         b.server.query(insert)
         dr.wait_for(lambda: dr.holds("count(*) = 3 FROM acknowledged"))
         assert dr.server.query("SELECT pg_postmaster_start_time()") == started
+
+
+@pytest.mark.slow
+def test_dr_standby_behind_its_last_position_leads_again_once_it_streams(etcd_port) -> None:
+    """A rewind or a re-seed takes it behind the position in etcd, which a quiet primary may not reach for hours."""
+    with three_sites(etcd_port) as (a, b, dr):
+        dr.patch_config(maximum_lag_on_failover=1 << 20)
+        dr.stop()
+        dr.write_key("status", {"optime": 1 << 40})
+        for node in (a, b):
+            node.signal_server(signal.SIGSTOP)
+
+        dr.start()
+        dr.wait_for(lambda: "exceeds maximum replication lag" in (dr.root / "log").read_text())
+        assert dr.read_key("leader") == ""
+        for node in (a, b):
+            node.signal_server(signal.SIGCONT)
+
+        dr.wait_for(lambda: dr.passes("standby-leader"))
