@@ -69,6 +69,11 @@ def stop_sending_to_standby(city: LabCity, roles: Roles) -> None:
     city.run_on(roles.primary.name, "sh", "-c", f"kill -STOP {int(city.run_sql_on(roles.primary.name, query))}")
 
 
+def switch_wal(city: LabCity, host: str, segments: int) -> None:
+    switch = "PERFORM pg_logical_emit_message(false, 'test', ''), pg_switch_wal()"
+    city.run_sql_on(host, f"DO $$ BEGIN FOR n IN 1..{segments} LOOP {switch}; END LOOP; END $$")
+
+
 def require_published_lag(city: LabCity, roles: Roles) -> None:
     """Patroni compares a candidate with the position that the primary last wrote to etcd."""
     status = json.loads(str(etcd.get(city.web, city.etcd_hosts[0].address, f"/service/{city.scope}/status")))
@@ -158,8 +163,7 @@ def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: 
     primary = before.primary.name
     city.run_sql_on(primary, "CHECKPOINT")
     city.run_sql_on(primary, UPDATE_ALL)  # dirty pages keep a checkpoint that the WAL may trigger from finishing
-    switch = "PERFORM pg_logical_emit_message(false, 'test', ''), pg_switch_wal()"
-    city.run_sql_on(primary, f"DO $$ BEGIN FOR n IN 1..{SEGMENTS} LOOP {switch}; END LOOP; END $$")
+    switch_wal(city, primary, SEGMENTS)
     load.wait_until_flowing()
     since_checkpoint = city.run_sql_on(primary, "SELECT pg_current_wal_lsn() - redo_lsn FROM pg_control_checkpoint()")
     assert int(since_checkpoint) > 512 * MIB
@@ -173,16 +177,19 @@ def test_primary_cut_off_long_after_its_last_checkpoint_rejoins_by_itself(load: 
 @pytest.mark.city
 @pytest.mark.parametrize("can_rewind", [True, False])
 def test_dr_standby_that_is_ahead_of_the_new_primary_follows_it(load: Load, *, can_rewind: bool) -> None:
-    """It received WAL that the synchronous standby never got. If its one rewind fails, it is re-seeded."""
+    """It has more WAL than the successor fetches from it, so it needs a rewind. If that fails, it is re-seeded."""
     city, before = load.city, wait_for_roles(load.city, READY_TIMEOUT_S)
     remote = next(host.name for host in city.database_hosts if not host.active)
     identify = ("sh", "-c", "stat -c %i /var/lib/postgresql/*/main")
     directory, program = city.run_on(remote, *identify), "/usr/lib/postgresql/*/bin/pg_rewind"
+    count_rewinds = ("sh", "-c", "journalctl -u patroni | grep 'running pg_rewind from' | wc -l")
+    rewinds = int(city.run_on(remote, *count_rewinds))
     if not can_rewind:
         script = '#!/bin/sh\ntest "$1" = --help'
         city.run_on(remote, "sh", "-ec", f'p=$(ls {program}); cp -p $p $p.kept; echo "$0" >$p', script)
     try:
         stop_sending_to_standby(city, before)
+        switch_wal(city, before.primary.name, 3)
         position = city.run_sql_on(before.primary.name, f"{UNCOMMITTED_ROWS}; SELECT pg_current_wal_flush_lsn()")
         replayed = f"SELECT pg_last_wal_replay_lsn() >= '{position}'::pg_lsn - 8192"
         wait_for(lambda: require(city.run_sql_on(remote, replayed) == "t", "the DR standby is behind"), 30.0)
@@ -194,6 +201,7 @@ def test_dr_standby_that_is_ahead_of_the_new_primary_follows_it(load: Load, *, c
         if not can_rewind:
             city.run_on(remote, "sh", "-ec", f"mv {program}.kept {program}")
 
+    assert int(city.run_on(remote, *count_rewinds)) > rewinds
     assert (city.run_on(remote, *identify) == directory) is can_rewind
 
 
