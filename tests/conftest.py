@@ -98,6 +98,10 @@ def fail_forbidden_skip(report: pytest.TestReport | pytest.CollectReport, config
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     fail_forbidden_skip(report, item.config)
+    terminal = item.config.pluginmanager.get_plugin("terminalreporter")
+    if report.failed and terminal and item.get_closest_marker("lab"):
+        # The summary can be an hour away, and by then the lab is gone.
+        terminal.write_line(f"\n{report.longreprtext}")
     return report
 
 
