@@ -1,5 +1,6 @@
 """Cold starts as on a real cloud: servers stay off when the power returns, and their addresses arrive late."""
 
+import re
 import time
 
 import pytest
@@ -29,7 +30,9 @@ def run_on(host: LabMachine, *argv: str) -> str:
 
 
 def list_listeners(hosts: list[LabMachine]) -> set[tuple[str, str]]:
-    return {(host.spec.name, line.split()[3]) for host in hosts for line in run_on(host, "ss", "-Hltn").splitlines()}
+    """The kernel chooses the port of a folder's relay, so that port changes at each boot."""
+    found = ((host.spec.name, line.split()[3]) for host in hosts for line in run_on(host, "ss", "-Hltn").splitlines())
+    return {(name, re.sub(r":[3-6]\d{4}$", ":ephemeral", address)) for name, address in found}
 
 
 def test_every_service_survives_a_late_address(small_city: DeployedCity) -> None:

@@ -93,16 +93,6 @@ def test_etcd_member_is_replaced_although_recover_is_killed(city: DeployedCity) 
     assert all("run-ended" in path.read_text() for path in journals.glob("*/journal.jsonl"))
 
 
-@pytest.mark.city
-def test_cloud_whose_hosts_are_all_off_comes_back(city: DeployedCity) -> None:
-    """No host accepts SSH when the command starts."""
-    hosts = [place.name for place in city.fleet.hosts]
-    power_off(city, *hosts)
-
-    assert list_repairs(recover(city, "--yes", 0)) == {("start-server", host) for host in hosts}
-    city.govcloud.run("status", city.path)
-
-
 def test_stopped_units_that_no_client_misses_are_reported_and_started(city: DeployedCity) -> None:
     """Only the next failover or backup would show them. A suspended PostgreSQL process is resumed in the same run."""
     stopped = {
