@@ -32,7 +32,7 @@ def run_on(host: LabMachine, *argv: str) -> str:
 def list_listeners(hosts: list[LabMachine]) -> set[tuple[str, str]]:
     """The kernel chooses the port of a folder's relay, so that port changes at each boot."""
     found = ((host.spec.name, line.split()[3]) for host in hosts for line in run_on(host, "ss", "-Hltn").splitlines())
-    return {(name, re.sub(r":[3-6]\d{4}$", ":ephemeral", address)) for name, address in found}
+    return {(name, re.sub(r"^127\.0\.0\.1:[3-6]\d{4}$", "relay", address)) for name, address in found}
 
 
 def test_every_service_survives_a_late_address(small_city: DeployedCity) -> None:
