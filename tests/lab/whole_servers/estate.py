@@ -158,7 +158,12 @@ def _connect_to_project(city: DeployedCity, project: str) -> Connection:
 
 
 def build_estate(
-    city: DeployedCity, *, with_archive: bool = False, name: str = DEPARTMENT, route: AddRoute | None = None
+    city: DeployedCity,
+    *,
+    with_archive: bool = False,
+    name: str = DEPARTMENT,
+    route: AddRoute | None = None,
+    data_gb: int = 1,
 ) -> Estate:
     """Create the estate in a new project `name` at the city's source site, and wait until its guests serve."""
     admin: Connection = city.connect(SOURCE)
@@ -174,7 +179,7 @@ def build_estate(
     properties = {"hw_qemu_guest_agent": "yes", "hw_machine_type": "q35", "govlab_boot": "yes"}
     disk = ensure_guest_disk().read_bytes()
     image = cloud.image.create_image("ledger", data=disk, disk_format="raw", container_format="bare", **properties).id
-    volumes = [create_volume(cloud, "registry-root", image_id=image), create_volume(cloud, "registry-data")]
+    volumes = [create_volume(cloud, "registry-root", image_id=image), create_volume(cloud, "registry-data", data_gb)]
     registry = boot_guest(cloud, "registry", network, REGISTRY_ADDRESS, volumes)
     archive = boot_guest(cloud, "archive", network, ARCHIVE_ADDRESS, [], image) if with_archive else None
     for guest in filter(None, (registry, archive)):
@@ -243,7 +248,7 @@ def open_town(folder: Path) -> Iterator[DeployedCity]:
 
 
 @contextmanager
-def open_estate(*, with_archive: bool = False) -> Iterator[Estate]:
+def open_estate(*, with_archive: bool = False, data_gb: int = 1) -> Iterator[Estate]:
     """Raise the lab and build the estate, which the topology does not mention yet.
 
     If GOVCLOUD_TEST_ESTATE names the folder of a running one, that is used and left running.
@@ -252,4 +257,4 @@ def open_estate(*, with_archive: bool = False) -> Iterator[Estate]:
         yield load_estate(Path(folder))
         return
     with tempfile.TemporaryDirectory(prefix="govcloud-estate-", dir="/var/tmp") as name, open_town(Path(name)) as city:
-        yield build_estate(city, with_archive=with_archive)
+        yield build_estate(city, with_archive=with_archive, data_gb=data_gb)

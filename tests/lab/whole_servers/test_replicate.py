@@ -20,12 +20,18 @@ CHANGED_AT_MOST = 4 << 20
 
 @pytest.fixture(scope="module")
 def estate() -> Iterator[Estate]:
-    with open_estate() as built:
-        with built.city.edit() as data:
-            built.add_to_topology(data)
-        built.city.govcloud.run("deploy", built.city.path, "--yes")
+    """A scan first reports progress after 5 s. At 1 Mbit/s, the hashes of 3 GiB take 12 s on any machine."""
+    with open_estate(data_gb=3) as built:
+        deploy(built)
         copy(built)
+        deploy(built, bandwidth_mbps=1)
         yield built
+
+
+def deploy(estate: Estate, **protect: int) -> None:
+    with estate.city.edit() as data:
+        estate.add_to_topology(data, **protect)
+    estate.city.govcloud.run("deploy", estate.city.path, "--yes")
 
 
 def start(estate: Estate) -> RunningCommand:
