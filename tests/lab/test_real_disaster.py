@@ -34,6 +34,8 @@ pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(3600)]
 
 TOPOLOGIES = {"postgresql": SMALL_CITY, "mysql": MysqlCity.DEFAULT_TOPOLOGY}
 REPLICATED, UNREPLICATED, AT_DR = range(100), range(100, 130), range(200, 250)
+HOUSEKEEPING_COMMITS = {"postgresql": 3, "mysql": 0}
+"""The hang probe and autovacuum may commit between the cut and the power loss."""
 REMOVED = "wu.lei"
 ROUTING = timedelta(seconds=30)
 """The client writes on the database's host, which accepts that before the proxies send it any clients."""
@@ -211,9 +213,11 @@ def check_saved_writes(disaster: Disaster, incident: Mapping[str, Any]) -> None:
     """The unreplicated rows were one transaction. `status` names its copies until they are deleted."""
     client, machine = disaster.client, disaster.fresh
     saved = [one for one in incident["saved"] if one["service"] == client.service]
-    assert {(one["transactions"], one["exact"]) for one in saved} == {(1, True)}
+    assert {one["exact"] for one in saved} == {True}
+    counted = max(one["transactions"] for one in saved)
+    assert 1 <= counted <= 1 + HOUSEKEEPING_COMMITS[client.kind]
     assert incident["loss"]["exact"]
-    assert incident["services"][client.service]["loss"]["transactions"] == 1
+    assert incident["services"][client.service]["loss"]["transactions"] == counted
     if client.kind == "postgresql":
         count = f"cd /; {saved[0]['command']} -d postgres -Atc 'SELECT count(*) FROM {TABLE}'"
         assert client.injector.enter(saved[0]["host"], ("sh", "-c", count), 120).split()[-1] == "130"
