@@ -72,6 +72,8 @@ def test_copy_resumes_after_its_controller_and_then_its_mover_died(estate: Estat
     assert ended.document["servers"][estate.registry.id]["point"] is None
     assert ended.code == 5
 
+    ledger.append("after-the-deaths")  # the interrupted copy may already have sent the earlier record
+    estate.registry.append(ledger[-1])
     point = copy(estate)
 
     assert 0 < sum(disk["changed_bytes"] for disk in point["disks"]) < CHANGED_AT_MOST
