@@ -1,6 +1,7 @@
-"""A lab city with two vendors' deliveries, imported from their compose files as an operator would.
+"""A lab city with a vendor's delivery, imported from its compose file as an operator would.
 
-Redmine uses PostgreSQL on Debian 12 hosts. MediaWiki uses MySQL and Redis on Debian 13 hosts.
+Redmine uses PostgreSQL on Debian 12 hosts. MediaWiki uses MySQL and Redis on Debian 13 hosts. Each has its own lab,
+because the idle hosts of both would saturate two cores.
 """
 
 import os
@@ -8,6 +9,8 @@ import shutil
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
 from hashlib import file_digest
 from pathlib import Path
 from typing import Any
@@ -20,38 +23,59 @@ from tests.lab.mysql_city import TOPOLOGY
 from tests.lab.serve.deployed_city import DeployedCity, deployed
 
 DEPARTMENT = "petitions"
-REDMINE, WIKI = f"{DEPARTMENT}-redmine", f"{DEPARTMENT}-mediawiki"
-IMPORT_OPTIONS = {
-    "redmine": ("--template", "web", "--database", "records", "--volume", "files=folder"),
-    "mediawiki": ("--template", "newer", "--database", "content", "--volume", "images=folder"),
-}
 
 
-def import_deliveries(city: DeployedCity) -> None:
-    """Import both compose files, and edit nothing in the entries but their probes and one volume."""
+@dataclass(frozen=True)
+class Delivery:
+    """`volume` becomes a folder. The lab leaves out the `unused_services` of its topology."""
+
+    key: str
+    container: str
+    template: str
+    database: str
+    volume: str
+    unused_services: tuple[str, ...]
+
+    @property
+    def name(self) -> str:
+        return f"{DEPARTMENT}-{self.key}"
+
+
+REDMINE = Delivery("redmine", "web", "web", "records", "files", ("content", "caches"))
+WIKI = Delivery("mediawiki", "wiki", "newer", "content", "images", ("records", "quorum"))
+
+
+def import_delivery(city: DeployedCity, delivery: Delivery) -> None:
+    """Import the compose file, and edit nothing in the entry but its probe, its time to start and one volume."""
     with city.edit() as topology:
-        topology["images"]["debian-13"] = topology["images"]["debian-12"] | {
-            "file": "images/debian-13.yaml",
-            "release": "trixie",
-        }
+        for service in delivery.unused_services:
+            del topology["services"][service]
+        del topology["drills"], topology["departments"][DEPARTMENT]["applications"]
         templates = topology["templates"]
-        for entry in (*templates.values(), *topology["services"].values()):
-            entry["image"] = "debian-12"
-        templates["newer"] = templates["web"] | {"image": "debian-13"}
+        if delivery is WIKI:
+            topology["images"]["debian-13"] = topology["images"]["debian-12"] | {
+                "file": "images/debian-13.yaml",
+                "release": "trixie",
+            }
+            for entry in (*templates.values(), *topology["services"].values()):
+                entry["image"] = "debian-12"
+            templates["newer"] = templates["web"] | {"image": "debian-13"}
         # A returning site saturates two cores for minutes, and drills count slow commits as an outage.
         topology["tiers"]["critical"]["rto"] = topology["tiers"]["important"]["rto"]
-        topology["services"]["records"]["drills"] = {"allow": ["test-failover"]}
-    for key, options in IMPORT_OPTIONS.items():
-        source = ("--from", ensure_delivery(key) / "compose.yaml", "--tier", "important", "--allow-drills", "all")
-        city.govcloud.run("app", "add", city.path, DEPARTMENT, key, *source, *options)
-        with city.edit() as topology:
-            probe = yaml.safe_load((DELIVERIES / key / "probe.yaml").read_text(encoding="utf-8"))
-            # During a drill on two cores, one write can take 20 s.
-            topology["departments"][DEPARTMENT]["applications"][key]["probe"] = probe | {"timeout": "40s"}
+        topology["services"][delivery.database]["drills"] = {"allow": ["test-failover"]}
+    city.govcloud.run(
+        *("app", "add", city.path, DEPARTMENT, delivery.key, "--from", ensure_delivery(delivery.key) / "compose.yaml"),
+        *("--tier", "important", "--allow-drills", "all", "--template", delivery.template),
+        *("--database", delivery.database, "--volume", f"{delivery.volume}=folder"),
+    )
     with city.edit() as topology:
-        # In the folder, its four lock files would take most of an upload's time, and lock nothing on other hosts.
-        wiki = topology["departments"][DEPARTMENT]["applications"]["mediawiki"]["program"]["containers"]["wiki"]
-        wiki["volumes"]["/var/lib/mediawiki/images/lockdir"] = "scratch"
+        entry = topology["departments"][DEPARTMENT]["applications"][delivery.key]
+        probe = yaml.safe_load((DELIVERIES / delivery.key / "probe.yaml").read_text(encoding="utf-8"))
+        # On two cores, one write can take 20 s during a drill, and three instances can take minutes to start.
+        entry["probe"], entry["program"]["start_timeout"] = probe | {"timeout": "40s"}, "10m"
+        if delivery is WIKI:
+            # In the folder, its four lock files would take most of an upload's time, and lock nothing on other hosts.
+            entry["program"]["containers"]["wiki"]["volumes"]["/var/lib/mediawiki/images/lockdir"] = "scratch"
 
 
 def replace_image(city: ApplicationCity, key: str, version: str) -> None:
@@ -73,7 +97,7 @@ def edit_application(city: ApplicationCity, key: str) -> Iterator[dict[str, Any]
 
 
 @contextmanager
-def open_container_city() -> Iterator[ApplicationCity]:
+def open_container_city(delivery: Delivery) -> Iterator[ApplicationCity]:
     """Open the running lab whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one and take it down afterwards."""
     if os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
         with open_application_city() as running:
@@ -81,6 +105,6 @@ def open_container_city() -> Iterator[ApplicationCity]:
         return
     with (
         tempfile.TemporaryDirectory(prefix="govcloud-containers-", dir="/var/tmp") as name,
-        deployed(DeployedCity(Path(name), TOPOLOGY), import_deliveries) as city,
+        deployed(DeployedCity(Path(name), TOPOLOGY), partial(import_delivery, delivery=delivery)) as city,
     ):
         yield ApplicationCity(city.path, city.govcloud.environ, Path(name))
