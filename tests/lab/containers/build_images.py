@@ -27,6 +27,7 @@ from lab.commands import run_command
 from lab.hosts.base import BUILD_TIMEOUT_S, bootstrap_rootfs
 from lab.hosts.recipe import BaseImageRecipe
 from lab.locks import file_lock
+from lab.openstack.install import install_packages
 
 DELIVERIES = Path(__file__).with_name("deliveries")
 CACHE = Path(os.environ.get("GOVCLOUD_CACHE", "/var/cache/govcloud")) / "containers"
@@ -61,6 +62,7 @@ def ensure_package_layer(name: str) -> Path:
 
     def build(folder: Path) -> None:
         root = folder / "root"
+        install_packages()  # a delivery is built before the first `lab up`
         bootstrap_rootfs(recipe, root)
         pack = ("tar", "--create", "--numeric-owner", "--exclude=./dev/*", "--directory", root)
         run_command(*pack, "--file", folder / "layer.tar", ".", seconds=BUILD_TIMEOUT_S)
