@@ -119,6 +119,11 @@ RELEASE_GROUPS = {
         "lab/test_controller_death.py::test_run_completes_although_every_controller_is_killed[city-",
     ),
     "upgrade-mysql": ("lab/installed/test_upgrade.py::test_upgrade_keeps_all_data[mysql",),
+    "site-replacement-mysql": (
+        "lab/test_site_replacement.py::test_a_lost_site_is_replaced[mysql",
+        "lab/test_site_replacement.py::test_a_retired_site_is_replaced[mysql",
+        "lab/test_site_replacement.py::test_a_lost_dr_site_is_replaced[mysql",
+    ),
     "debian-upgrade": ("lab/test_release.py",),
     "virtual-postgresql": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[postgresql",),
     "virtual-application": ("lab/virtual/test_power_cut.py::test_roles_survive_a_power_cut[application",),

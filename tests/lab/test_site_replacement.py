@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from subprocess import SubprocessError
 from threading import Event, Thread
@@ -31,57 +32,65 @@ from tests.lab.application_city import ApplicationCity
 from tests.lab.command import RunningCommand
 from tests.lab.disaster import SqlClient
 from tests.lab.serve.deployed_city import DeployedCity, deployed
+from topology.load import load_cloud
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
 DR, TICKER = "away", "petitions-ticker"
+KINDS = {"postgresql": ("postgresql", "objects", "files"), "mysql": ("mysql", "cache")}
+"""The kinds of data in each engine's lab. The hosts for all of them at once would saturate two cores."""
 FAILURES = (psycopg.Error, pymysql.Error, SubprocessError, GovcloudError, OSError)
 MAX_PAUSE_S = 90
 """This only detects an outage that lasts until a replica has been copied."""
 
 
-def add_applications(city: DeployedCity) -> None:
+def add_applications(city: DeployedCity, engine: str) -> None:
     """Give every kind of data a user, and the site that will be lost the only repository. Hosts run Debian 13."""
     shutil.copytree(Path(__file__).with_name("ticker") / "files", city.folder / "ticker")
     with city.edit() as data:
         data["images"] = {"debian-13": {"file": "images/debian-13.yaml", "release": "trixie"}}
         data["default_image"] = "debian-13"
-        data["services"]["packages"]["placement"] = {"north": 1}
-        data["services"]["monitor"] = {"kind": "monitoring", "department": "operator", "placement": {DR: 1}}
-        applications = data["departments"]["petitions"]["applications"]
-        applications["archive"]["needs"] |= {"pg": {"database": "records"}, "docs": {"bucket": "files", "size_gb": 1}}
-        applications["ticker"] = {
-            "template": "web",
-            "tier": "important",
-            "port": 8000,
-            "needs": {
-                "db": {"database": "records", "connections": 5},
-                "sessions": {"cache": "caches", "memory_mb": 32},
-                "shared": {"folder": "/srv/ticker", "store": "files", "size_gb": 1},
-            },
-            "program": {
-                "files": "ticker",
-                "units": ["ticker.service"],
-                "hooks": {"migrate": {"command": ["/usr/bin/python3", "/opt/ticker/migrate.py"]}},
-            },
-            "probe": {
-                "ready": "/",
-                "write": [{"sql": "INSERT INTO marks VALUES ({mark})"}],
-                "read": [{"sql": "SELECT mark FROM marks WHERE mark = {mark}", "contains": "{mark}"}],
-            },
+        services, applications = data["services"], data["departments"]["petitions"]["applications"]
+        services["packages"]["placement"] = {"north": 1}
+        program = {"files": "ticker", "units": ["ticker.service"]}
+        ticker = {"template": "web", "tier": "important", "port": 8000, "program": program, "probe": {"ready": "/"}}
+        applications["ticker"] = ticker
+        if engine == "mysql":
+            del services["records"], services["quorum"], data["drills"]
+            services["monitor"] = {"kind": "monitoring", "department": "operator", "placement": {DR: 1}}
+            ticker["needs"] = {"sessions": {"cache": "caches", "memory_mb": 32}}
+            shutil.rmtree(city.folder / "ticker/opt")  # the migration needs PostgreSQL
+            return
+        del services["content"], services["caches"]
+        applications["archive"]["needs"] = {"db": {"database": "records"}, "docs": {"bucket": "files", "size_gb": 1}}
+        ticker["needs"] = {
+            "db": {"database": "records", "connections": 5},
+            "shared": {"folder": "/srv/ticker", "store": "files", "size_gb": 1},
+        }
+        program["hooks"] = {"migrate": {"command": ["/usr/bin/python3", "/opt/ticker/migrate.py"]}}
+        ticker["probe"] |= {
+            "write": [{"sql": "INSERT INTO marks VALUES ({mark})"}],
+            "read": [{"sql": "SELECT mark FROM marks WHERE mark = {mark}", "contains": "{mark}"}],
         }
 
 
-@pytest.fixture(scope="module")
-def lab() -> Iterator[DeployedCity]:
+@pytest.fixture(scope="module", params=KINDS)
+def lab(request: pytest.FixtureRequest) -> Iterator[DeployedCity]:
     if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
         yield DeployedCity(Path(topology).parent)
         return
     with (
         tempfile.TemporaryDirectory(prefix="govcloud-sites-", dir="/var/tmp") as name,
-        deployed(DeployedCity(Path(name), mysql_city.TOPOLOGY), add_applications) as made,
+        deployed(
+            DeployedCity(Path(name), mysql_city.TOPOLOGY), partial(add_applications, engine=request.param)
+        ) as made,
     ):
         yield made
+
+
+def find_engine(city: ApplicationCity) -> str:
+    (engine,) = KINDS.keys() & {service.kind for service in load_cloud(city.path).services.values()}
+    return engine
 
 
 def open_city(lab: DeployedCity) -> ApplicationCity:
@@ -120,15 +129,16 @@ class Writers:
 
 @contextmanager
 def keep_writing(city: ApplicationCity, site: str) -> Iterator[Writers]:
-    """Write rows, objects, files and cache keys through the proxies of a site that stays."""
+    """Write each kind of data through the proxies of a site that stays."""
     (values,) = city.read_values(mysql_city.ARCHIVE)
     local = {host.address for host in city.read_fleet().hosts if host.site == site}
-    for key in ("docs", "pg", "db"):
+    engine = find_engine(city)
+    for key in values.keys() & {"docs", "db"}:
         values[key]["addresses"] = [one for one in values[key]["addresses"] if one in local]
-    postgresql = {"conninfo": values["pg"]["url"], "hostaddr": values["pg"]["addresses"][0], "connect_timeout": 3}
 
     def run_postgresql(statement: str) -> bool:
-        with psycopg.connect(**postgresql, sslrootcert=str(city.ca_file), autocommit=True) as connection:
+        options = {"hostaddr": values["db"]["addresses"][0], "connect_timeout": 3, "sslrootcert": str(city.ca_file)}
+        with psycopg.connect(values["db"]["url"], **options, autocommit=True) as connection:
             return bool(connection.execute(statement))
 
     def run_mysql(statement: str) -> bool:
@@ -142,9 +152,9 @@ def keep_writing(city: ApplicationCity, site: str) -> Iterator[Writers]:
         "files": lambda key: not city.run_on(f"{TICKER}-{site}-1", *WRITE_FILE, key),
         "cache": lambda key: ask_cache(city, site, f"SET {key} 1") == ["+OK"],
     }
-    for run in (run_postgresql, run_mysql):
-        run("CREATE TABLE IF NOT EXISTS keys_written (id char(16) PRIMARY KEY)")
-    writers, stop = Writers({kind: {} for kind in writes}), Event()
+    run = run_mysql if engine == "mysql" else run_postgresql
+    run("CREATE TABLE IF NOT EXISTS keys_written (id char(16) PRIMARY KEY)")
+    writers, stop = Writers({kind: {} for kind in KINDS[engine]}), Event()
 
     def repeat(kind: str) -> None:
         while not stop.wait(0.5 if kind.endswith("sql") else 4.0):
@@ -152,7 +162,7 @@ def keep_writing(city: ApplicationCity, site: str) -> Iterator[Writers]:
                 if writes[kind](key := secrets.token_hex(8)):
                     writers.acknowledged[kind][key] = time.monotonic()
 
-    threads = [Thread(target=repeat, args=(kind,)) for kind in writes]
+    threads = [Thread(target=repeat, args=(kind,)) for kind in KINDS[engine]]
     for thread in threads:
         thread.start()
     try:
@@ -173,12 +183,13 @@ def assert_site_has_all(city: ApplicationCity, site: str, writers: Writers) -> N
     database = city.read_values(mysql_city.ARCHIVE)[0]
     mysql = SqlClient(city.injector, "mysql", "content")
     readers = {
-        "postgresql": lambda: city.query(f"records-{site}-1", database["pg"]["name"], "TABLE keys_written"),
+        "postgresql": lambda: city.query(f"records-{site}-1", database["db"]["name"], "TABLE keys_written"),
         "mysql": lambda: mysql.query(site, f"TABLE {database['db']['name']}.keys_written"),
         "objects": lambda: city.run_on(f"files-{site}-1", "sh", "-c", PRINT_OBJECTS),
     }
-    for kind, read in (readers | {"files": readers["objects"]}).items():
-        wanted = writers.acknowledged[kind].keys()
+    readers["files"] = readers["objects"]
+    for kind in writers.acknowledged.keys() - {"cache"}:  # a cache may lose its last writes
+        wanted, read = writers.acknowledged[kind].keys(), readers[kind]
         assert wait_until(lambda wanted=wanted, read=read: wanted <= set(read().split()), 120, 5.0), kind
         print(f"{site} has all {len(wanted)} acknowledged writes of {kind}")
 
@@ -188,7 +199,8 @@ PRINT_OBJECTS = "grep -rahxE '[0-9a-f]{16}' --include='*.data' /var/lib/pgbackre
 
 def assert_site_takes_over(city: ApplicationCity, site: str, other: str) -> None:
     """The successor passes a drill as the lost site, and then serves everything when the other site loses power."""
-    city.run_drill("site-network-loss", "--site", site)
+    without_probe = ("--exclude-application", TICKER) if find_engine(city) == "mysql" else ()
+    city.run_drill("site-network-loss", "--site", site, *without_probe)
     city.wait_until_healthy()
     with keep_writing(city, site) as writers:
         city.run("lab power off", "--site", other)
@@ -198,9 +210,12 @@ def assert_site_takes_over(city: ApplicationCity, site: str, other: str) -> None
 
 
 def kill_deployment(city: ApplicationCity, old: str, new: str) -> None:
-    """Kill it once the new etcd member has started, and before the databases have their new servers."""
+    """Kill it once the new etcd member or cache has started, and before the database has its new server."""
+    host, unit = (
+        (f"caches-{new}-1", "govcloud-redis-agent") if find_engine(city) == "mysql" else (f"quorum-{new}-1", "etcd")
+    )
     killed = RunningCommand(("deploy", str(city.path), "--yes", "--no-patch", "--retire-site", old), city.environ)
-    assert wait_until(lambda: has_started(city, f"quorum-{new}-1", "etcd") or killed.process.poll(), 1200, 2.0)
+    assert wait_until(lambda: has_started(city, host, unit) or killed.process.poll(), 1200, 2.0)
     assert killed.signal(signal.SIGKILL), killed.wait().text
     killed.wait()
 
@@ -218,7 +233,7 @@ def test_a_lost_site_is_replaced(lab: DeployedCity) -> None:
 
 @pytest.mark.last
 def test_a_lost_dr_site_is_replaced(lab: DeployedCity) -> None:
-    """It had the only monitoring server."""
+    """In MySQL's lab, it had the only monitoring server."""
     replace_lost_site(lab, DR, "inland", "harbour")
 
 
@@ -230,7 +245,8 @@ def replace_lost_site(lab: DeployedCity, old: str, new: str, client_site: str) -
         time.sleep(15)
         writers.wait_for_writes()
         began, cached = time.monotonic(), secrets.token_hex(8)
-        assert ask_cache(city, client_site, f"SET {cached} 1") == ["+OK"]
+        has_cache = "cache" in writers.acknowledged
+        assert not has_cache or ask_cache(city, client_site, f"SET {cached} 1") == ["+OK"]
 
         rename_site(lab, old, new)
         city.run("lab up")
@@ -244,7 +260,7 @@ def replace_lost_site(lab: DeployedCity, old: str, new: str, client_site: str) -
     pauses = writers.measure_pauses(began)
     print(f"replaced in {time.monotonic() - began:.0f} s; longest pauses {pauses}")
     assert_site_has_all(city, new, writers)
-    assert ask_cache(city, client_site, f"EXISTS {cached}") == [":1"]
+    assert not has_cache or ask_cache(city, client_site, f"EXISTS {cached}") == [":1"]
     assert max(pauses.values()) < MAX_PAUSE_S
     assert city.run("plan", "--json").document["destroys"] == []
 
