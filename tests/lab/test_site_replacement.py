@@ -77,6 +77,8 @@ def add_applications(city: DeployedCity, engine: str) -> None:
 @pytest.fixture(scope="module", params=KINDS)
 def lab(request: pytest.FixtureRequest) -> Iterator[DeployedCity]:
     if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
+        if request.param not in {service.kind for service in load_cloud(Path(topology)).services.values()}:
+            pytest.skip(f"the running lab has no {request.param} service")
         yield DeployedCity(Path(topology).parent)
         return
     with (
