@@ -35,6 +35,8 @@ def shrink_object_store(city: DeployedCity) -> None:
     """The replication between three servers occupies two cores for half a minute after a site was cut off."""
     with city.edit() as data:
         del data["services"]["files"]["placement"]["south"]
+        data["tiers"]["two-sites"] = {"rto": "60s", "rpo": "5m", "gbt20988": 5}
+        data["services"]["files"]["tier"] = "two-sites"
 
 
 @pytest.fixture(scope="module")
@@ -281,13 +283,15 @@ def end_of_month(city: YearCity, month: int) -> None:
         city.drill(scenario)
 
 
-def test_city_loses_no_row_in_a_year(city: YearCity) -> None:
+def test_city_loses_no_row_in_a_year(city: YearCity, subtests: pytest.Subtests) -> None:
     """Each event checks how it is reported and what clients experienced."""
     for month, event in enumerate(MONTHS):
         print(f"month {month + 1}: {event.__name__}")
         city.well()
-        event(city)
-        end_of_month(city, month)
+        with subtests.test(event.__name__):  # a failure must not cost the rest of a two-hour run
+            event(city)
+        with subtests.test(f"end of month {month + 1}"):
+            end_of_month(city, month)
 
 
 def test_hosts_have_only_the_access_they_need(city: YearCity) -> None:
