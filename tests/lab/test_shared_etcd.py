@@ -13,14 +13,13 @@ from tests.lab.test_recover import built, led_from, nobody_leads, told
 
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
 
-TAX = "  tax: {kind: postgresql, tier: lenient, department: town-hall, placement: {north: 1, south: 1}}\n"
-TIER = "  lenient: {rto: 60s, rpo: 5m, gbt20988: 5}\n"
+TAX = "  tax: {kind: postgresql, tier: two-sites, department: town-hall, placement: {north: 1, south: 1}}\n"
 """With `rpo: 0s`, a database at only two sites would stop writes when it loses one."""
 
 
 def test_database_without_dr_standby_keeps_one_primary(tmp_path: Path) -> None:
     """The forced etcd promotes its standby. The lost sites then boot, and their two etcd members have a quorum."""
-    with built(tmp_path, ("services:\n", f"services:\n{TAX}"), ("tiers:\n", f"tiers:\n{TIER}")) as town:
+    with built(tmp_path, ("services:\n", f"services:\n{TAX}")) as town:
         city, duty = town.demo_city, town.duty
         led_from(duty, "north")
         with BackgroundClients(city, "takeover") as clients:
