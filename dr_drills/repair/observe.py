@@ -28,6 +28,7 @@ from stacks.clouds_yaml.entries import MISSING_ENTRY_CODE
 from stacks.sites import check_site_logins
 from topology.model.releases import POSTGRESQL_HOME
 from topology.planning.cluster_state import Tristate
+from topology.planning.recovery import is_every_site_silent
 
 REPORT_TIMEOUT_S = 20.0
 NOVA_TIMEOUT_S = 15.0
@@ -54,6 +55,9 @@ class CloudInspector:
             hosts = self._inspect_hosts()
             if self.tools.ssh is None and any(host.report and host.is_database for host in hosts):
                 self.tools = build_failover_tools(deployed, self._find_lab)
+            states = observe_stable_states(self.tools)
+        if any(host.report for host in hosts) and any(map(is_every_site_silent, states.values())):
+            # SSH works, so the short polls probably timed out while the checks above kept this machine busy.
             states = observe_stable_states(self.tools)
         report = health.result()
         unwritable = {host.name for host in hosts if host.report and host.report.volume_faults}

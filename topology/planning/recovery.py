@@ -135,6 +135,10 @@ def find_primary_site(state: ClusterState) -> str:
     return state.dr if _dr_has_primary(state) else state.holder if _city_has_primary(state) else NO_SITE
 
 
+def is_every_site_silent(state: ClusterState) -> bool:
+    return not any(_are_reachable(state, site) for site in state.sites)
+
+
 def _fill_site_names(template: Text, state: ClusterState) -> Text:
     unreachable = [name for name, site in state.sites.items() if site.reached is not Tristate.YES]
     names = {"leader": state.holder, "forced": state.forced, "dr": state.dr or "-"}
@@ -198,7 +202,7 @@ HEALTHY = "well"
 DIAGNOSIS_RULES: tuple[DiagnosisRule, ...] = (
     DiagnosisRule(
         "nobody-answers",
-        lambda state: not any(_are_reachable(state, site) for site in state.sites),
+        is_every_site_silent,
         Text("no site is reachable from this machine", "从本机无法连接任何数据中心"),
         _NOT_KNOWN,
     ),
