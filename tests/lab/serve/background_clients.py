@@ -18,7 +18,7 @@ HOLD_S = 3.0
 
 @dataclass(frozen=True)
 class ClientImpact:
-    """The impact on clients. `seconds` runs from the first failed attempt until all were served steadily again."""
+    """The impact on clients. `seconds` adds up all interruptions, each until all clients were served steadily again."""
 
     seconds: float
     rows: int
@@ -54,5 +54,5 @@ class BackgroundClients:
         self._markers.delete_markers()
         whole, ledger = found["whole"], found["ledger"]
         assert whole["held"], whole
-        began_s = self._began_s if whole["first_failure_s"] is None else whole["first_failure_s"]
-        return ClientImpact(max(0.0, whole["back_s"] - began_s), ledger["acknowledged"], ledger["lost"])
+        seconds = sum((span["back_s"] or whole["seen_s"]) - span["began_s"] for span in whole["spans"])
+        return ClientImpact(seconds, ledger["acknowledged"], ledger["lost"])
