@@ -26,8 +26,10 @@ def copy_slowly(self, request, path, replaced_at, copy=History._copy_current):
 History._copy_current = copy_slowly
 """
 RESTORE = f"""{LOWER_LIMITS.replace('"slow"', '"restored"')}
-from playbooks.host.object_store import restore
-restore.main()
+import json, sys
+from playbooks.host.calls import Channel
+from playbooks.host.object_store.restore_calls import PutBackFiles
+PutBackFiles(sys.argv[1], **json.loads(sys.argv[2])).run(Channel(sys.stdout.buffer))
 """
 
 
@@ -61,9 +63,10 @@ def test_a_copy_and_a_restore_wait_while_the_replaced_file_enters_the_history(cl
         store.put(path, b"replaced")
 
     with ThreadPoolExecutor() as pool:
-        restoring = pool.submit(cluster.run_script, 0, RESTORE, "put_back", name, options)
+        restoring = pool.submit(cluster.run_script, 0, RESTORE, name, options)
         headers = {"x-amz-copy-source": "/data/source", "content-length": "0"}
         status = cluster.open_bucket(name).upload("slow", headers, (), 300).status
 
-    assert (status, list(json.loads(restoring.result().splitlines()[-1]))) == (200, ["result"])
+    restoring.result()  # raises if the restore failed
+    assert status == 200
     assert [cluster.read_at_site(0, name, path) == content for path in ("slow", "restored")] == [True, True]
