@@ -29,6 +29,7 @@ from topology.model import SiteRole
 pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
 
 VOLUME = "/var/lib/pgbackrest"
+REPLICATION_INTERVAL_S = 20
 PARTITION = ("--link=north-south-one", "--link=north-south-two")
 
 
@@ -135,6 +136,9 @@ def test_large_object_throughput_is_compared_with_the_disk(city: DeployedCity, w
         assert all(pool.map(lambda name: get_local_object(web, north, name) == content, names))
     print(f"write {256 / (written - began):.0f} MB/s, read {256 / (time.monotonic() - written):.0f} MB/s")
     print(shell(city, "north", f"dd if=/dev/zero of={VOLUME}/dd bs=4MB count=64 oflag=dsync 2>&1; rm {VOLUME}/dd"))
+    # The servers compare these objects in their next pass, which would otherwise run during the next test.
+    time.sleep(REPLICATION_INTERVAL_S)
+    healed(city)
 
 
 def test_isolated_site_writes_only_when_an_operator_allows(city: DeployedCity, web: ProbeClient) -> None:
@@ -207,7 +211,8 @@ def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: Deploy
 def test_full_disk_at_one_site_is_reported_and_writes_continue(city: DeployedCity, web: ProbeClient) -> None:
     """Writes succeed even through the full server, which catches up once it has space."""
     south, name, ballast = server(city, "south"), secrets.token_hex(4), f"{VOLUME}/ballast"
-    fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast}"
+    # Other processes write to the volume too, so the space may run out in either command.
+    fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast} || true"
     shell(city, "south", f"mountpoint {VOLUME}; {fill}; head -c 2000000 /dev/zero >> {ballast} || true")
     try:
         put_object(web, south, name, b"kept")
