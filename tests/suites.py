@@ -64,7 +64,9 @@ RELEASE_GROUPS = {
     "small-city-drills": (
         "lab/test_dashboard.py",
         "lab/test_drill_",
+        "lab/test_plain_ansible.py",
         "lab/test_production_",
+        "lab/test_rename.py",
         "lab/test_timers.py",
     ),
     "small-city-faults": (

@@ -73,6 +73,7 @@ def test_check_run_shows_only_the_manual_edits_and_a_real_run_repairs_them(small
     small_city.wait_until_healthy()
 
 
+@pytest.mark.extended
 def test_drill_playbook_returns_the_figures_of_its_report(small_city: DeployedCity) -> None:
     """The drill runs only if it has the plan that the check run showed."""
     small_city.wait_until_healthy()

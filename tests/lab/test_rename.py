@@ -11,7 +11,7 @@ from tests.lab.serve.deployed_city import THIRD_PARTY_APPLICATION, DeployedCity
 from tests.lab.single_site import LAB
 from tests.topology.renamed_town import rename_department, rename_entry
 
-pytestmark = [*LAB, pytest.mark.timeout(1200)]
+pytestmark = [*LAB, pytest.mark.extended, pytest.mark.timeout(1200)]
 
 
 @pytest.fixture
