@@ -27,6 +27,8 @@ KINDS = (*MESSENGERS, "heartbeat")
 ABSENT_METRICS = {
     "govcloud_time_source",  # chrony does not run in a container.
     # Features that this city does not use.
+    *(f"govcloud_copy_{name}_timestamp_seconds" for name in ("point", "test_deadline")),
+    *(f"govcloud_copy_{name}" for name in ("rpo_seconds", "test_failed")),
     *(f"govcloud_database_{name}" for name in ("limit_bytes", "over_limit", "size_bytes")),
     *(f"govcloud_drill_schedule_{name}" for name in ("first_timestamp_seconds", "window_seconds")),
     *(f"govcloud_drill_scheduled_{name}" for name in ("next_timestamp_seconds", "timestamp_seconds")),
@@ -51,6 +53,10 @@ ABSENT_METRICS = {
     ),
     *(f"govcloud_readiness_{name}" for name in ("passed", "timestamp_seconds")),
     *(f"govcloud_redis_{name}" for name in ("replicating", "serving")),
+    *(
+        f"prometheus_remote_storage_{name}"
+        for name in ("queue_highest_sent_timestamp_seconds", "samples_failed_total", "shards")
+    ),
     # Events that have not occurred.
     "govcloud_archive_lost_timestamp_seconds",
     "govcloud_archive_queue_oldest_timestamp_seconds",
@@ -137,7 +143,7 @@ def test_healthy_city_has_every_metric_and_no_alert(city: DeployedCity) -> None:
     panels = json.loads(FILE.with_name("dashboard.json").read_text(encoding="utf-8"))["panels"]
     wanted |= {panel["targets"][0]["expr"] for panel in panels}
 
-    wanted.remove("database_service")  # a label
+    wanted -= {"database_service", "remote_name"}  # labels
     wanted -= ABSENT_METRICS
 
     wait("no alerts", lambda: not status(city)["things"]["monitoring"]["watch"]["facts"]["alerts"])
