@@ -3,6 +3,7 @@
 import json
 import os
 import secrets
+import shlex
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -21,6 +22,7 @@ from health.probes.credentials import create_tls_context
 from health.probes.http_client import ProbeClient
 from health.probes.objects import get_local_object, list_object_stores, put_object
 from inventories.fleet import Host
+from lab.injector import FILL_DISK_SCRIPT
 from tests.lab.serve.deployed_city import SMALL_CITY, DeployedCity, deployed
 from tests.lab.single_site import LAB
 from tests.lab.test_drills import run_drill
@@ -211,9 +213,7 @@ def test_promoted_dr_site_writes_alone_and_converges_after_failback(city: Deploy
 def test_full_disk_at_one_site_is_reported_and_writes_continue(city: DeployedCity, web: ProbeClient) -> None:
     """Writes succeed even through the full server, which catches up once it has space."""
     south, name, ballast = server(city, "south"), secrets.token_hex(4), f"{VOLUME}/ballast"
-    # Other processes write to the volume too, so the space may run out in either command.
-    fill = f"fallocate -l $(( $(df -B1 --output=avail {VOLUME} | tail -1) - 1000000 )) {ballast} || true"
-    shell(city, "south", f"mountpoint {VOLUME}; {fill}; head -c 2000000 /dev/zero >> {ballast} || true")
+    shell(city, "south", f"mountpoint {VOLUME}; {shlex.join(['sh', '-c', FILL_DISK_SCRIPT, 'fill', ballast])}")
     try:
         put_object(web, south, name, b"kept")
         assert [get_local_object(web, server(city, site), name) for site in ("north", "away")] == [b"kept", b"kept"]
