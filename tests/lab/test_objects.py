@@ -32,6 +32,7 @@ pytestmark = [*LAB, pytest.mark.city, pytest.mark.timeout(2400)]
 
 VOLUME = "/var/lib/pgbackrest"
 REPLICATION_INTERVAL_S = 20
+"""PASS_SECONDS of playbooks/host/object_store/replicator.py, which can be imported only where Swift is installed."""
 PARTITION = ("--link=north-south-one", "--link=north-south-two")
 
 
