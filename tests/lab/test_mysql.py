@@ -99,14 +99,21 @@ def test_commits_do_not_wait_for_a_member_that_stays_unreachable(city: Applicati
 
 @pytest.mark.parametrize("fault", ["freeze", "disk-stall", "crash-database", "power"])
 def test_a_failed_primary_is_replaced_and_rejoins(city: ApplicationCity, fault: str) -> None:
-    """A frozen or stalled primary resumes afterwards, and must acknowledge nothing that its successor lacks."""
+    """A frozen or stalled primary resumes afterwards, and must acknowledge nothing that its successor lacks.
+
+    Its return must not interrupt the writers a second time.
+    """
     site = wait_for_group(city)
     with run_sysbench(city), keep_writing(city) as ledger:
         with inject(city, fault, "host", name_member(site)) as began:
             time.sleep(3)
             ledger.wait_for_write(40)
             print(f"{fault}: {ledger.find_longest_gap(began):.1f} s")
+        healed = time.monotonic()
         assert wait_for_group(city) == OTHER_SITE[site]
+        ledger.wait_for_write(30)
+        print(f"{fault}, while the member rejoins: {(pause := ledger.find_longest_gap(healed)):.1f} s")
+        assert pause < 10
         assert ledger.list_lost(city) == []
 
 
