@@ -1,5 +1,6 @@
 """Drills of MySQL whose command cannot see the lab, so that it must inject its faults over SSH.
 
+They saturate two cores, and have a release group of their own: after the other MySQL tests, verdicts were unknown.
 GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of tests/soak/mysql_city.yaml.
 """
 
