@@ -104,7 +104,6 @@ RELEASE_GROUPS = {
         "lab/test_mysql.py::test_a_short_cut",
         "lab/test_mysql_tenants.py",
     ),
-    "mysql": ("lab/test_mysql.py",),
     "mysql-application-restores": (
         "lab/test_mysql_applications.py::test_one_restore",
         "lab/test_mysql_applications.py::test_a_restore",

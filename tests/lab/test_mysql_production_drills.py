@@ -1,6 +1,6 @@
 """Drills of MySQL whose command cannot see the lab, so that it must inject its faults over SSH.
 
-They saturate two cores, and have a release group of their own: after the other MySQL tests, verdicts were unknown.
+They have a release group of their own, because they saturate two cores, and can end as unknown on a lab already used.
 GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of tests/soak/mysql_city.yaml.
 """
 
