@@ -7,7 +7,7 @@ import secrets
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property, partial
@@ -274,12 +274,17 @@ def _list_process_names(group: str) -> Iterator[str]:
 
 
 @contextmanager
-def open_application_city(source: Path = TOPOLOGY, lab_options: Sequence[str] = ()) -> Iterator[ApplicationCity]:
-    """Open the running lab whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one and take it down afterwards."""
+def open_application_city(
+    source: Path = TOPOLOGY, lab_options: Sequence[str] = (), edit: Callable[[DeployedCity], None] = lambda _: None
+) -> Iterator[ApplicationCity]:
+    """Open the running lab whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one and take it down afterwards.
+
+    `edit` changes a new lab's topology before its first deployment.
+    """
     # The lab mounts overlays below its folder, which /tmp often cannot hold.
     with tempfile.TemporaryDirectory(prefix="govcloud-applications-", dir="/var/tmp") as name:
         if topology := os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
             yield ApplicationCity(Path(topology).absolute(), {**os.environ, "LOGNAME": "wang.fang"}, Path(name))
             return
-        with deployed(DeployedCity(Path(name), source), lab_options=lab_options) as city:
+        with deployed(DeployedCity(Path(name), source), edit, lab_options) as city:
             yield ApplicationCity(city.path, city.govcloud.environ, Path(name))

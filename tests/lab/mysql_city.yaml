@@ -1,4 +1,4 @@
-# A cloud with both database engines. The tests add WordPress and MediaWiki to it.
+# A cloud with both database engines. Tests add applications to it, and leave out the services that they do not use.
 cloud: twocity
 title: {zh: 双库城, en: Two Engine City}
 sites:

@@ -1,6 +1,6 @@
-"""WordPress and MediaWiki on a lab city with PostgreSQL, MySQL and Redis, through failures, restores and drills.
+"""WordPress and MediaWiki on a lab city with MySQL and Redis, through failures, restores and drills.
 
-GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from a copy of mysql_city.yaml.
+GOVCLOUD_TEST_TOPOLOGY names a running lab that was deployed from mysql_city.yaml after `add_applications`.
 """
 
 import json
@@ -41,6 +41,7 @@ from tests.lab.mysql_city import (
     wait_for_group,
 )
 from tests.lab.ransomware import restore_with_approval
+from tests.lab.serve.deployed_city import DeployedCity
 
 pytestmark = [pytest.mark.lab, pytest.mark.city, pytest.mark.timeout(3600)]
 
@@ -51,22 +52,29 @@ print(any(one["is_serving"] for one in json.load(urllib.request.urlopen(f"http:/
 """
 
 
+def add_applications(city: DeployedCity) -> None:
+    """Leave out PostgreSQL, whose idle hosts would saturate two cores. test_both_engines.py covers it beside MySQL."""
+    with city.edit() as topology:
+        del topology["services"]["records"], topology["services"]["quorum"], topology["drills"]
+    for key, example in (("site", "wordpress"), ("wiki", "mediawiki")):
+        city.govcloud.run(
+            *("app", "add", city.path, "petitions", key, "--from", example),
+            *("--template", "web", "--tier", "important", "--allow-drills", "all"),
+        )
+        with city.edit() as topology:  # during a drill on two cores, one write can take 20 s
+            topology["departments"]["petitions"]["applications"][key]["probe"]["timeout"] = "40s"
+
+
 @pytest.fixture(scope="module")
 def city() -> Iterator[ApplicationCity]:
-    with open_application_city(TOPOLOGY) as opened:
-        opened.add_application("petitions", "site", "wordpress", "--allow-drills", "all")
-        opened.add_application("petitions", "wiki", "mediawiki", "--allow-drills", "all")
-        with opened.edit_applications("petitions") as applications:
-            for key in ("site", "wiki"):  # during a drill on two cores, one write can take 20 s
-                applications[key]["probe"]["timeout"] = "40s"
+    with open_application_city(TOPOLOGY, edit=add_applications) as opened:
         yield opened
 
 
-def test_a_site_loss_drill_measures_both_engines_and_wordpress(city: ApplicationCity) -> None:
-    """One run and one report cover all of them."""
-    move_primary(city, site := city.find_primary_site())
+def test_a_site_loss_drill_measures_both_applications(city: ApplicationCity) -> None:
+    """The site of MySQL's primary is lost."""
     city.wait_until_healthy()
-    report = city.run_drill("site-network-loss", "--site", site)
+    report = city.run_drill("site-network-loss", "--site", wait_for_group(city))
     assert [report["applications"][name]["records"]["lost"] for name in (WORDPRESS, WIKI)] == [0, 0]
 
 
@@ -218,7 +226,7 @@ def assert_one_clean_run(recovery: dict) -> dict:
 
 
 @pytest.mark.last
-def test_one_approval_moves_both_engines_to_the_dr_site_and_back(city: ApplicationCity, tmp_path: Path) -> None:
+def test_one_approval_moves_both_applications_to_the_dr_site_and_back(city: ApplicationCity, tmp_path: Path) -> None:
     """The DR site is cut off first, so the city acknowledges writes that the failback must save."""
     city.wait_until_healthy()
     with keep_writing(city) as ledger, inject(city, "cut", "link", "north-away-two", "south-away-three"):

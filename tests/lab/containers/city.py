@@ -4,15 +4,12 @@ Redmine uses PostgreSQL on Debian 12 hosts. MediaWiki uses MySQL and Redis on De
 because the idle hosts of both would saturate two cores.
 """
 
-import os
 import shutil
-import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from hashlib import file_digest
-from pathlib import Path
 from typing import Any
 
 import yaml
@@ -20,7 +17,7 @@ import yaml
 from tests.lab.application_city import ApplicationCity, open_application_city
 from tests.lab.containers.build_images import DELIVERIES, ensure_delivery
 from tests.lab.mysql_city import TOPOLOGY
-from tests.lab.serve.deployed_city import DeployedCity, deployed
+from tests.lab.serve.deployed_city import DeployedCity
 
 DEPARTMENT = "petitions"
 
@@ -96,15 +93,5 @@ def edit_application(city: ApplicationCity, key: str) -> Iterator[dict[str, Any]
         yield applications[key]
 
 
-@contextmanager
-def open_container_city(delivery: Delivery) -> Iterator[ApplicationCity]:
-    """Open the running lab whose topology GOVCLOUD_TEST_TOPOLOGY names, or raise one and take it down afterwards."""
-    if os.environ.get("GOVCLOUD_TEST_TOPOLOGY"):
-        with open_application_city() as running:
-            yield running
-        return
-    with (
-        tempfile.TemporaryDirectory(prefix="govcloud-containers-", dir="/var/tmp") as name,
-        deployed(DeployedCity(Path(name), TOPOLOGY), partial(import_delivery, delivery=delivery)) as city,
-    ):
-        yield ApplicationCity(city.path, city.govcloud.environ, Path(name))
+def open_container_city(delivery: Delivery) -> AbstractContextManager[ApplicationCity]:
+    return open_application_city(TOPOLOGY, edit=partial(import_delivery, delivery=delivery))
