@@ -14,7 +14,6 @@ def beside(city: YearCity) -> None:
         with city.edit() as data:
             data["images"]["debian-13"] = {"file": "images/debian-13.yaml", "release": "trixie"}
             data["departments"]["operations"] = {"quota": {"vcpus": 8, "ram_gb": 8, "disk_gb": 99}}
-            data["tiers"]["two-sites"] = {"rto": "60s", "rpo": "5m", "gbt20988": 5}
             services = data["services"]
             services["files-13"] = services["files"] | {
                 "image": "debian-13",

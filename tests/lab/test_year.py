@@ -35,7 +35,6 @@ def shrink_object_store(city: DeployedCity) -> None:
     """The replication between three servers occupies two cores for half a minute after a site was cut off."""
     with city.edit() as data:
         del data["services"]["files"]["placement"]["south"]
-        data["tiers"]["two-sites"] = {"rto": "60s", "rpo": "5m", "gbt20988": 5}
         data["services"]["files"]["tier"] = "two-sites"
 
 

@@ -16,6 +16,7 @@ zones:
 management: 10.253.0.0/16
 tiers:
   critical: {rto: 60s, rpo: 0s, gbt20988: 6}
+  two-sites: {rto: 60s, rpo: 5m, gbt20988: 5}
 images:
   debian-12: {file: images/debian-12.yaml, min_disk_gb: 10, min_ram_mb: 512}
 services:
